@@ -1,10 +1,14 @@
 """Each page shows what its commands print and draw, and the tool that runs pages notices a stale one."""
 
 import re
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
+from tests import ROOT
+from tests.helpers.commands import bench
 from tests.helpers.manual import CATALOGUES
 from tests.helpers.needs import need
 from tests.tools.docs.pages import DOCS, PAGES, SHELL_BLOCK, Failed, carry_out_page, drawn_files
@@ -27,6 +31,15 @@ def check_page(page: Path, home: Path, only_generated: bool) -> None:
 def test_the_generated_parts_of_a_page_are_current(page: Path, tmp_path: Path) -> None:
     has_commands = bool(SHELL_BLOCK.search(page.read_text()))
     check_page(page, tmp_path, only_generated=has_commands)
+
+
+def test_pandas_redraws_the_sweep_of_the_readme(tmp_path):
+    text = (ROOT / "README.md").read_text()
+    (command,) = re.findall(r"^election-bench (run .*)", text, re.MULTILINE)
+    (program,) = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
+    bench(*re.sub(r"-t \d+", "-t 1 -e simulate", command).split(), cwd=tmp_path)
+    subprocess.run([sys.executable, "-c", program], cwd=tmp_path, check=True)
+    assert (tmp_path / "crash.png").stat().st_size
 
 
 def test_a_page_that_says_something_else_is_noticed(tmp_path: Path) -> None:

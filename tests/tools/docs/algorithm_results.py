@@ -1,12 +1,13 @@
 """Generate the algorithms' results, for results.md and the README, from the stored runs.
 
-Medians and intervals come from the report's own table, so a page cannot disagree with the report.
+Values and intervals come from the report's own table, so a page cannot disagree with the report.
 """
 
 import math
 from collections.abc import Callable
 from functools import cache
 from pathlib import Path
+from statistics import median
 from tempfile import TemporaryDirectory
 
 from bench import api
@@ -22,7 +23,14 @@ from bench.report.table.details import make_detail_grid
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import list_sections
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
-from bench.trial.format_names_and_units import fault_title, format_ms, format_range, format_time, format_whole_ms
+from bench.trial.format_names_and_units import (
+    fault_title,
+    format_ms,
+    format_range,
+    format_time,
+    format_trial_counts,
+    format_whole_ms,
+)
 from tests import ROOT
 from tests.tools.docs.formatting import format_table
 
@@ -53,7 +61,7 @@ def format_by_size(measure: Measure, initiators: str) -> str:
     sections = [it for it in sections if it.conditions.initiators == initiators]
     rows = []
     for name in sections[0].endings:
-        cells = [section.columns[measure][name] for section in sections]
+        cells = [section.show(measure)[name] for section in sections]
         rows.append([reference().variant(name).label, *map(format_cell, cells)])
     table = format_table([sections[0].conditions.heading, *(f"{it.n} nodes" for it in sections)], rows)
     busy = [str(it.n) for it in sections if name_those([it.columns[measure]], Caveat.CPU_BOUND)]
@@ -68,12 +76,13 @@ def format_cell(cell: Cell) -> str:
 
 
 def format_method() -> str:
-    """Say how many trials the medians have, and when and where the run was recorded."""
+    """Say how many trials the cells have, and when and where the run was recorded."""
     manifest = reference().manifest
     machine = manifest["machine"]
-    medians, _, _ = sheet().conditions.partition("; ")
+    counts = format_trial_counts([len(rows) for rows in reference().cell_rows.values()])
     return (
-        f"{medians}, under [the conditions of `make bench`](../sweep.md#what-make-bench-runs).\n"
+        f"Each cell has {counts} on real processes and the virtual clock, "
+        "under [the conditions of `make bench`](../sweep.md#what-make-bench-runs).\n"
         f"Recorded on {manifest['created'][:10]} with Python {machine['python']}, "
         f"on {machine['cores']} cores ({machine['cpu']}), "
         f"of which other programs used {manifest['other_load']}."
@@ -141,7 +150,7 @@ def format_headline() -> str:
     downtimes = crash.columns[DOWNTIME]
     detection = [crash.columns[DETECTION][name].value / cell.value for name, cell in downtimes.items()]
     assert min(detection) > 0.5
-    messages, time = every.columns[MESSAGES], every.columns[LATENCY]
+    messages, time = every.mean_messages, every.columns[LATENCY]
     return (
         "- **Without a quorum, a partition means split brain.** All five textbook algorithms elect a second leader, "
         f"even if the first keeps its majority: for up to {format_time(longest)} of a partition of 1 s "
@@ -150,9 +159,19 @@ def format_headline() -> str:
         f"{format_range([cell.value for cell in downtimes.values()], format_ms)} ms. "
         f"Noticing the crash takes {100 * min(detection):.0f} to {math.floor(100 * max(detection))}% of it.\n"
         f"- **Few messages can cost time.** If all {sheet().n} nodes start, Chang–Roberts sends "
-        f"{messages['chang_roberts'].quantity} and Bully {messages['bully'].text}. But on links of 20 ms, "
+        f"{messages['chang_roberts'].quantity} on average, and Bully {messages['bully'].text}. But on links of 20 ms, "
         f"Chang–Roberts needs {time['chang_roberts'].quantity} until all know its leader, "
         f"and Bully {time['bully'].quantity}."
+    )
+
+
+def format_clocks() -> str:
+    """Say how far the wall clock differed from the virtual one."""
+    changes = [abs(it.wall_s / it.virtual_s - 1) for it in reference().metadata.clock_check]
+    cores = reference().manifest["machine"]["cores"]
+    return (
+        f"In {len(changes)} trials of five nodes on {cores} idle cores, the two clocks differed by {median(changes):.1%} "
+        f"in the median, and by at most {max(changes):.1%}."
     )
 
 
@@ -164,6 +183,7 @@ PARTS: dict[str, Callable[..., str]] = {
     "failover": format_failover,
     "patterns": format_patterns,
     "headline": format_headline,
+    "clocks": format_clocks,
     "prevote": format_prevote,
 }
 

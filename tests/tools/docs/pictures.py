@@ -53,13 +53,13 @@ def take_report(browser: Any) -> None:
     save(page.screenshot(clip=clip, full_page=True), "report.png")
 
 
-def draw_cuts() -> None:
-    """Draw the figure of `cut:every` with the command that results.md gives for it."""
-    page = (FIGURES.parent / "studies" / "results.md").read_text().replace("\\\n", "")
-    (command,) = re.findall(r"^election-bench (run .*cut:every.*)", page, re.MULTILINE)
+def draw(page: Path, figure: str) -> bytes:
+    """Return a figure of the only `run` command whose output a page does not show."""
+    text = page.read_text().replace("\\\n", "")
+    (command,) = re.findall(r"^election-bench (run .*)", text, re.MULTILINE)
     with TemporaryDirectory() as folder:
-        subprocess.run([sys.executable, "-m", "bench", *command.split(), "-o", "run"], cwd=folder, check=True)
-        shutil.copy(Path(folder, "run", "figures", "every_cut.svg"), FIGURES)
+        subprocess.run([sys.executable, "-m", "bench", *command.split()], cwd=folder, check=True)
+        return next(Path(folder).rglob(figure)).read_bytes()
 
 
 def take_live(browser: Any) -> None:
@@ -81,7 +81,8 @@ def take_live(browser: Any) -> None:
 def main() -> None:
     if CHROMIUM is None:
         sys.exit(NO_CHROMIUM)
-    draw_cuts()
+    (FIGURES / "every_cut.svg").write_bytes(draw(FIGURES.parent / "studies" / "results.md", "every_cut.svg"))
+    save(draw(ROOT / "README.md", "patterns_by_n.png"), "sweep.png")
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"] * (os.geteuid() == 0))
         take_report(browser)
