@@ -3,6 +3,7 @@
 The engines' predictions are corrected by the duration of earlier trials on this machine.
 """
 
+import math
 import time
 from collections import Counter, defaultdict
 from collections.abc import Iterable
@@ -24,6 +25,7 @@ from bench.trial.faults.spec import read_fault
 ESTIMATE_BUDGET = 1.0
 ESTIMATE_FRACTION = 0.02
 PRIOR_FRACTION = 0.6
+MAX_EXPONENT = 2  # of n, in the time of a trial that is extrapolated
 # To record, pass and store a trial's events takes as long as so many simulations of it [measured]
 LOG_COST = 5
 MAX_LOGGED_CPU_S = 0.4  # a longer simulation has too many events for a log
@@ -47,6 +49,15 @@ def read_pace(what: str, home: Path = Path("results"), usual: float = 1.0) -> fl
     return newest
 
 
+def extrapolate(seconds_by_size: dict[int, float], n: int) -> float:
+    """Predict the seconds of a trial of `n` nodes from the growth between the two largest sizes."""
+    (smaller, shorter), (larger, longer) = sorted(seconds_by_size.items())[-2:]
+    if not 0 < shorter < longer:
+        return longer
+    exponent = math.log(longer / shorter, larger / smaller)
+    return longer * math.pow(n / larger, min(exponent, MAX_EXPONENT))
+
+
 class Estimate:
     """The predicted duration of some trials, corrected as they finish.
 
@@ -63,7 +74,7 @@ class Estimate:
         # Seconds by kind of trial
         self.known = self.expect_all(cells)
         expected = self.known.values()
-        # For the cells beyond the budget
+        # For the cells beyond the budget that have no two smaller sizes
         self.usual = sum(expected) / max(1, len(expected))
         # Seconds that the trials that are over, and those that remain, were expected to take
         self.done = 0.0
@@ -98,22 +109,31 @@ class Estimate:
         kinds = defaultdict[tuple[object, ...], list[tuple[Planned, int]]](list)
         for trial, count in sorted(cells, key=lambda cell: cell[0].scenario.n):
             kinds[self.cell_key(trial)].append((trial, count))
+        curves = defaultdict[tuple[object, ...], dict[int, float]](dict)
         for kind, alike in kinds.items():
+            # The first and the last shapes of `cut:every` are the cheapest
+            trial, _ = alike[len(alike) // 2]
+            by_size = curves[self.curve_key(trial)]
             if time.monotonic() < end:
-                # The first and the last shapes of `cut:every` are the cheapest
-                trial, _ = alike[len(alike) // 2]
                 found[kind] = get_engine(trial.engine).estimate_seconds(trial.scenario)
                 end += ESTIMATE_FRACTION * sum(count for _, count in alike) * found[kind]
+                by_size[trial.scenario.n] = found[kind]
+            elif len(by_size) > 1:
+                found[kind] = extrapolate(by_size, trial.scenario.n)
         return found
 
     @staticmethod
     def cell_key(planned: Planned) -> tuple[object, ...]:
         """Return a key that is equal for trials of similar duration."""
+        return (*Estimate.curve_key(planned), planned.scenario.n)
+
+    @staticmethod
+    def curve_key(planned: Planned) -> tuple[object, ...]:
+        """Return the same key without the size."""
         scenario = planned.scenario
         return (
             scenario.algorithm,
             str(scenario.parameters),
-            scenario.n,
             read_fault(scenario.fault).with_cut(EVERY) if planned.shape else scenario.fault,
             scenario.detector,
             scenario.latency,
