@@ -61,7 +61,7 @@ def mark_rerun(label: str, is_rerun: bool) -> str:
 
 def explain_reruns(labels: Iterable[str]) -> list[str]:
     """Return the note on that mark, if one of some labels has it."""
-    note = "Handles no failure itself: the suite reruns it among the nodes that seem alive."
+    note = "Handles no failure itself: the suite reruns it among nodes that seem alive."
     return [f"{RERUN_MARK} {note}"] if any(RERUN_MARK in label for label in labels) else []
 
 
