@@ -28,7 +28,8 @@ def today(tmp_path_factory):
 
 def test_exactly_the_faults_whose_rows_differ_are_corrected(today):
     pairs = zip(read_rows(STORED), read_rows(today), strict=True)
-    differing = {old.fault for old, new in pairs if old != replace(new, schema=7, run=old.run, leaders=None)}
+    lacking = {"leaders": None, "counted_s": None}
+    differing = {old.fault for old, new in pairs if old != replace(new, schema=7, run=old.run, **lacking)}
     assert differing == {row.fault for row in read_rows(STORED) if correction_of(row)} == set(CORRECTED)
 
 

@@ -120,7 +120,10 @@ def test_an_older_run_has_the_failover_time(tmp_path):
 
 def test_the_story_of_the_reference_run():
     said = dict(list_findings(load_results(ROOT / "results" / "reference").textbook))
-    assert said["Uniqueness"] == "Leader isolated for 1 s: all but Raft had split brain."
+    assert said["Uniqueness"].splitlines() == [
+        "Two followers isolated for 1 s: all but Raft had split brain.",
+        "Leader paused for 700 ms: Bully had split brain; Raft sometimes had a stale leader.",
+    ]
     assert re.fullmatch(
         r"Leader crashes: \d+ ms \(.+\) to \d+ ms \(.+\) of downtime among 5 nodes\.", said["Fault tolerance"]
     )
