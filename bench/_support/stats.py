@@ -7,7 +7,7 @@ report [measured]. The tests compare these functions with it instead.
 from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from functools import partial
+from functools import cache, partial
 from itertools import accumulate, islice
 from math import atan, ceil, comb, cos, exp, inf, lgamma, log, pi, sqrt
 from typing import NamedTuple
@@ -38,6 +38,7 @@ def fit_line(xs: Sequence[float], ys: Sequence[float]) -> FittedLine:
     return FittedLine(together / spread_x, error, fits)
 
 
+@cache  # each cell of a report asks, and the bisection takes 0.7 ms for 100 degrees
 def student_t_critical(degrees: int) -> float:
     """Return the critical value of Student's t for a two-sided 95% interval."""
     coverage = partial(student_t_coverage, degrees=degrees)

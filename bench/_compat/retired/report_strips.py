@@ -13,7 +13,7 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 
-from bench.report.data.cell_table import tabulate_cells
+from bench.report.data.cell_table import GroupedTrials, tabulate_cells
 from bench.report.data.figure_subsets import trials_at_largest_n
 from bench.report.data.measures import measure_column
 from bench.report.data.results import Results
@@ -104,7 +104,7 @@ def draw_lane(
     colour, marker, _ = algorithm_style(name)
     y = lane.middle
     draw_trials(axis, sample, y, 0.7 * lane.height, {"color": colour})
-    cell = tabulate_cells(trials, measure_column(column), keys=["algorithm"]).iloc[0]
+    cell = tabulate_cells(GroupedTrials(trials, ["algorithm"]), measure_column(column)).iloc[0]
     axis.hlines(y, 1e3 * cell["low"], 1e3 * cell["high"], color="black", linewidth=0.9)
     median = sample.median()
     axis.plot(

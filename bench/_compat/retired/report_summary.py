@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 import pandas as pd
 
-from bench.report.data.cell_table import tabulate_cells
+from bench.report.data.cell_table import GroupedTrials, tabulate_cells
 from bench.report.data.condition_columns import _mark_side_variants, read_conditions
 from bench.report.data.condition_keys import find_distinguishing, key_across_runs, make_keys
 from bench.report.data.conditions import (
@@ -68,7 +68,8 @@ def get_cells(results: Results) -> CellTable:
 
 def estimate(trials: pd.DataFrame, keys: list[str], column: str) -> pd.DataFrame:
     """Return the median of a column with its interval and range, by `keys`."""
-    return tabulate_cells(trials, measure_column(column), keys=keys).drop(columns="sample")
+    cells = tabulate_cells(GroupedTrials(trials, keys), measure_column(column))
+    return cells.drop(columns="sample")
 
 
 def trial_conditions(trials: pd.DataFrame, manifest: Manifest) -> pd.DataFrame:

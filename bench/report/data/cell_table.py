@@ -18,27 +18,37 @@ FIELDS = {
 }
 
 
+class GroupedTrials:
+    """Trials, grouped into cells by the columns `keys`, in the order of the run.
+
+    In a small run, grouping takes most of the time of a table. So all measures share it.
+    """
+
+    def __init__(self, trials: pd.DataFrame, keys: list[str] = CELL_COLUMNS) -> None:
+        self.trials = trials
+        self.positions = group_trials(trials, keys)
+        firsts = [rows[0] for rows in self.positions.values()]
+        self.index = trials[keys].iloc[firsts].set_index(keys).index
+
+
 def tabulate_cells(
-    trials: pd.DataFrame,
-    measure: Measure,
-    statistic: Statistic = MEDIAN,
-    keys: list[str] = CELL_COLUMNS,
+    grouped: GroupedTrials, measure: Measure, statistic: Statistic = MEDIAN
 ) -> pd.DataFrame:
-    """Return the `FIELDS` of each cell that has a measure, by `keys`, in the order of the run."""
+    """Return the `FIELDS` of each cell that has a measure, in the order of the run."""
+    trials = grouped.trials
     values = measure.evaluate(trials).to_numpy()
     columns = cache(lambda name: trials[name].to_numpy())
     is_correlated = measure.is_time or measure.is_user_defined
-    firsts = []
+    measured = []
     cells = []
-    for rows in group_trials(trials, keys).values():
+    for number, rows in enumerate(grouped.positions.values()):
         counted = rows[~np.isnan(values[rows])]
         if len(counted):
             own = values[counted]
             sample = Sample(own, counted, columns, is_correlated)
-            firsts.append(counted[0])
+            measured.append(number)
             cells.append(
                 (*measure.estimate(sample, statistic), len(own), own.min(), own.max(), sample)
             )
-    index = trials[keys].iloc[firsts].set_index(keys).index
     # Typed from the start, because `astype` would take a third of the time for a small run
-    return pd.DataFrame(np.array(cells, dtype=[*FIELDS.items()]), index)
+    return pd.DataFrame(np.array(cells, dtype=[*FIELDS.items()]), grouped.index[measured])

@@ -49,7 +49,9 @@ def add_conditions(trials: pd.DataFrame, manifest: Manifest) -> None:
     is_older = trials["option_ids"] == ""  # it has no column for any option
     for name, column in OPTION_COLUMNS.items():
         texts = np.array([format_condition(grid, name) for grid in grids], dtype=object)
-        trials[column] = trials[column].mask(trials[column] == "", texts[places])
+        stored = trials[column].to_numpy()
+        filled = np.where(stored == "", texts[places], stored)
+        trials[column] = pd.Series(filled, trials.index, dtype="str")
     is_delayed = is_older & mark_delayed(trials)
     trials["option_latency"] = trials["option_latency"].mask(is_delayed, trials["link_delay"])
 
@@ -109,7 +111,8 @@ def choose_sections(trials: pd.DataFrame, is_delayed: "pd.Series[bool]") -> "pd.
         sections[trials["wall_s"].isna()] = PageSection.SIMULATION.value
     if is_delayed.any():
         sections[is_measured & ~is_delayed] = PageSection.BARE_PIPES.value
-    main = trials[(sections == PageSection.MAIN) & ~trials["real"] & ~mark_every_cut(trials)]
+    is_main = (sections == PageSection.MAIN) & ~trials["real"] & ~mark_every_cut(trials)
+    main = trials[["algorithm", "parameters", "fault"]][is_main]
     sections[main.index[_mark_side_variants(main)]] = PageSection.TABLES.value
 
     is_named = trials["section"] != ""

@@ -206,5 +206,6 @@ def _join(columns: dict[str, list["pd.Series[Any]"]]) -> pd.DataFrame:
     for name in list(columns):
         chunks = columns.pop(name)
         # Concatenating single chunks would take a tenth of the time to load a small run
-        joined[name] = chunks[0] if len(chunks) == 1 else pd.concat(chunks, ignore_index=True)
+        column = chunks[0] if len(chunks) == 1 else pd.concat(chunks, ignore_index=True)
+        joined[name] = column.array  # without its index, which pandas would align with the others
     return pd.DataFrame(joined)

@@ -25,14 +25,13 @@ import pandas as pd
 
 from bench._support.plural import pluralize
 from bench.engines.base.interface import PageSection
-from bench.report.data.cell_table import tabulate_cells
+from bench.report.data.cell_table import GroupedTrials, tabulate_cells
 from bench.report.data.conditions import BARE_PIPES, ONE_INITIATOR, Conditions, name_detector
 from bench.report.data.grouping import (
     CELL_COLUMNS,
     CellKey,
     Values,
     Variant,
-    group_trials,
     mark_delayed,
     mark_every_cut,
     name_variants,
@@ -418,9 +417,13 @@ class Results:
     # -- cells -----------------------------------------------------------------------------------
 
     @cached_property
+    def _grouped(self) -> GroupedTrials:
+        return GroupedTrials(self.trials)
+
+    @cached_property
     def cell_rows(self) -> dict[CellKey, Values]:
         """Return the positions of the trials of each cell, in the order in which the cells ran."""
-        return {CellKey(*key): rows for key, rows in group_trials(self.trials).items()}
+        return {CellKey(*key): rows for key, rows in self._grouped.positions.items()}
 
     @cached_property
     def whole(self) -> "Results":
@@ -435,7 +438,7 @@ class Results:
     def tabulate(self, measure: Measure, statistic: Statistic = MEDIAN) -> pd.DataFrame:
         """Return its rows of the table of cells (see `tabulate_cells`)."""
         if self.whole is self:
-            return tabulate_cells(self.trials, measure, statistic)
+            return tabulate_cells(self._grouped, measure, statistic)
         cells = self.whole.tabulate(measure, statistic)
         return cells.loc[[key in self.cell_rows for key in cells.index]]
 

@@ -6,7 +6,7 @@ These are for analyses in Python. They hold medians alone, so no outcome can be 
 import pandas as pd
 
 from bench.report.data.aggregates import PHASES, tally_systems, tally_trials
-from bench.report.data.cell_table import tabulate_cells
+from bench.report.data.cell_table import GroupedTrials, tabulate_cells
 from bench.report.data.measures import (
     DOWNTIME,
     FAILOVER,
@@ -56,8 +56,9 @@ def make_summary(trials: pd.DataFrame, keys: list[str] = SUMMARY_COLUMNS) -> pd.
             as failing.
     """
     summary = tally_trials(trials, keys)
+    grouped = GroupedTrials(trials, keys)
     for measure, suffixes in LAYOUT.items():
-        cells = tabulate_cells(trials, measure, keys=keys)
+        cells = tabulate_cells(grouped, measure)
         for field, suffix in suffixes.items():
             summary[measure.column.removesuffix("_s") + suffix] = cells[field]
     latencies = LATENCY.evaluate(trials).groupby([trials[key] for key in keys], sort=False)
@@ -86,13 +87,14 @@ def make_system_summary(trials: pd.DataFrame) -> pd.DataFrame:
         untested: trials whose fault had no effect. They have no failover time and no overlap.
     """
     trials = trials.assign(overlap_s=trials["overlap_s"].mask(trials["untested"]))
-    leaderless = tabulate_cells(trials, LEADERLESS, keys=SYSTEM_COLUMNS)
+    grouped = GroupedTrials(trials, SYSTEM_COLUMNS)
+    leaderless = tabulate_cells(grouped, LEADERLESS)
     tally = tally_systems(trials).droplevel("dead")
     return make_summary(trials, SYSTEM_COLUMNS).assign(
         least=leaderless["least"],
         most=leaderless["most"],
-        outage=tabulate_cells(trials, OUTAGE, keys=SYSTEM_COLUMNS)["value"],
-        requests=tabulate_cells(trials, REQUESTS, keys=SYSTEM_COLUMNS)["value"],
+        outage=tabulate_cells(grouped, OUTAGE)["value"],
+        requests=tabulate_cells(grouped, REQUESTS)["value"],
         split=tally["ended_with_two"],
         untested=tally["untested"],
         no_leader=tally["ended_leaderless"],

@@ -34,10 +34,10 @@ def _parse_numbers(
 
 def _tabulate_settings(trials: pd.DataFrame) -> pd.DataFrame:
     """Return the parameters of each trial and those of its heartbeat detector, by name."""
-    groups = trials.groupby(["parameters", "detector"], sort=False).ngroup()
-    firsts = trials[~groups.duplicated()]
+    texts = trials[["parameters", "detector"]]
+    groups = texts.groupby([*texts], sort=False).ngroup()
     distinct = []
-    for parameters, detector in zip(firsts["parameters"], firsts["detector"], strict=True):
+    for parameters, detector in texts[~groups.duplicated()].itertuples(index=False, name=None):
         timing = read_detector_parameters(detector.partition(":")[2])
         of_detector = {f"detector {name}": text for name, text in timing.items()}
         distinct.append(split_parameters(parameters) | of_detector)

@@ -171,7 +171,7 @@ def _name_cells(run: Results, keys: pd.DataFrame) -> Results:
 
 
 def find_cells(trials: pd.DataFrame) -> set[CellKey]:
-    return set(map(CellKey._make, group_trials(trials)))
+    return set(map(CellKey, *(trials[column].tolist() for column in CELL_COLUMNS)))
 
 
 def pair_cells(before: pd.DataFrame, after: pd.DataFrame) -> Iterator[CellPair]:

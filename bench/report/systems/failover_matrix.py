@@ -10,7 +10,7 @@ from typing import NamedTuple
 import pandas as pd
 
 import bench.services as services
-from bench.report.data.cell_table import tabulate_cells
+from bench.report.data.cell_table import GroupedTrials, tabulate_cells
 from bench.report.data.grouping import mark_faults
 from bench.report.data.measures import FAILOVER
 from bench.report.data.ranking import TOO_FEW, has_too_few_trials, tied_for_best
@@ -349,5 +349,5 @@ def _rate_crashes(part: Results) -> pd.DataFrame:
     always_sound = sound.groupby(injected["algorithm"]).transform("all")
     injected = injected[always_sound]
     crashes = injected[mark_faults(injected, lambda fault: fault.is_leader_crash)]
-    cells = tabulate_cells(crashes, FAILOVER, keys=["algorithm"])
+    cells = tabulate_cells(GroupedTrials(crashes, ["algorithm"]), FAILOVER)
     return cells.rename(columns={"value": "time"}).sort_index()

@@ -3,6 +3,7 @@
 import math
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
+from typing import Any
 
 import pandas as pd
 
@@ -39,7 +40,7 @@ def describe_growth(variant: Variant, conditions: Conditions, trials: pd.DataFra
     crashed = 0 if conditions.is_first else 1
     live = trials["n"] - dead - crashed
     by_size = _describe_messages(trials, trials["n"])
-    if by_size.startswith(FOUND):
+    if by_size.startswith(FOUND) or (live == trials["n"]).all():
         return by_size
     # A class, and a formula with logarithms, may show only in the number of live nodes
     by_live = _describe_messages(trials, live)
@@ -52,13 +53,9 @@ def describe_growth(variant: Variant, conditions: Conditions, trials: pd.DataFra
 def _describe_messages(trials: pd.DataFrame, nodes: "pd.Series[int]") -> str:
     messages = trials["messages"].groupby(nodes)
     # A median jumps where counts take few values, by more than their deviation shows
-    sizes = messages.agg(["mean", "std", "size"]).fillna({"std": 0.0})
-    counts = dict[int, float]()
-    spreads = dict[int, Spread]()
-    for n, mean, deviation, size in sizes.itertuples():
-        counts[n] = mean
-        spreads[n] = Spread(deviation, size)
-    return describe_counts(counts, spreads)
+    counts: dict[Any, float] = messages.mean().to_dict()
+    spreads = map(Spread, messages.std().fillna(0.0), messages.size())
+    return describe_counts(counts, dict(zip(counts, spreads, strict=True)))
 
 
 def explain_growth(texts: Iterable[str]) -> Iterator[str]:
