@@ -11,7 +11,8 @@ HIGHEST, POLLS, IGNORES_CRASHES, NEVER_RESTS, CLAIMS_SAFETY = ALL = [
     f"tests.helpers.highest_trusted:{it}" for it in NAMES
 ]
 DETECTORS = ["heartbeat", "heartbeat:probe=all", "heartbeat:direct"]
-WHILE_DOWN = "crash:1,at=0ms,for=2s+crash:4,at=500ms"
+# The timeout is 250 ms, so each crash is noticed before the next step
+WHILE_DOWN = "crash:1,at=0ms,for=1s+crash:4,at=400ms"
 # Node 0 reports both crashes, and node 2 notices only that of the leader itself
 LOST_SUSPICION = "cut:0-to-2,at=0ms,for=1s+crash:4,at=0ms+crash:5,at=100ms"
 
@@ -32,7 +33,7 @@ def run(request):
 @pytest.mark.parametrize("detector", DETECTORS)
 @pytest.mark.parametrize(
     "fault",
-    [WHILE_DOWN, "crash:4,at=0ms+crash:1,at=1s,for=1s", "crash:4,at=0ms+crash:1,at=1s,for=5ms"],
+    [WHILE_DOWN, "crash:4,at=0ms+crash:1,at=500ms,for=500ms", "crash:4,at=0ms+crash:1,at=500ms,for=5ms"],
     ids=["missed", "forgotten", "forgotten in an unnoticed crash"],
 )
 def test_a_restarted_node_suspects_a_crashed_one_and_no_other(run, detector, fault):
@@ -43,7 +44,7 @@ def test_a_restarted_node_suspects_a_crashed_one_and_no_other(run, detector, fau
 @pytest.mark.parametrize("detector", DETECTORS)
 @pytest.mark.parametrize("absence", ["crash:1/2", "crash:0/1/2/3", "pause:1"])
 def test_so_do_several_at_once_and_a_paused_one(run, detector, absence):
-    row = run(HIGHEST, f"{absence},at=0ms,for=2s+crash:4,at=500ms", detector)
+    row = run(HIGHEST, f"{absence},at=0ms,for=1s+crash:4,at=400ms", detector)
     assert (row.leader, row.stop) == (4, "quiescent")
 
 

@@ -37,7 +37,8 @@ def pools(tmp_path_factory):
 
 
 def count_labels(pool, trials):
-    runs = (pool.groupby("n").sample(trials, replace=True, random_state=seed) for seed in range(RUNS))
+    sizes = pool.groupby("n")
+    runs = (sizes.sample(trials, replace=True, random_state=seed) for seed in range(RUNS))
     return Counter(describe_growth(Variant("mine.py:Mine"), Conditions("none"), run.reset_index()) for run in runs)
 
 
