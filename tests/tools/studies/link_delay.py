@@ -3,7 +3,7 @@
     python -m tests.tools.studies.link_delay [RUN]
 
 Each trial is repeated with its own ids and seed. Without RUN, this takes the reference run, and rewrites
-its table in bench/docs/studies/accuracy.md. It needs an idle machine.
+its summary by size in bench/docs/studies/accuracy.md. It needs an idle machine.
 """
 
 import re
@@ -75,24 +75,24 @@ def describe_sizes(results: Results) -> Iterator[str]:
         yield f"- {sheet.n} nodes: {near} of {len(errors)} cells are within {GOAL:.0%} of the simulation; {spread}."
 
 
-def compare(run: Path) -> str:
-    """Return the comparison as Markdown."""
-    results = load_results(run).textbook.main
+def compare(results: Results) -> str:
+    """Return the comparison at the size of the overview, as Markdown."""
     sheet = default_sheet(list_sheets(results))
     with LauncherClient(results.metadata.settings.names) as pool:
         rows = [row for section in sheet.scorecard for row in list_rows(results, section, pool.run)]
     heads = [f"{sheet.n} nodes, ms", *map(sheet.label, sheet.list_algorithms(sheet.scorecard))]
-    return "\n".join([format_table(heads, rows), "", *describe_sizes(results)])
+    return format_table(heads, rows)
 
 
-def store(table: str) -> None:
-    """Replace the table in the manual."""
+def store(summary: str) -> None:
+    """Replace the summary in the manual."""
     marked = r"(?s)(?<=<!-- link-delay -->\n).*?(?=<!-- end -->)"
-    PAGE.write_text(re.sub(marked, lambda _: f"{table}\n", PAGE.read_text(), count=1))
+    PAGE.write_text(re.sub(marked, lambda _: f"{summary}\n", PAGE.read_text(), count=1))
 
 
 if __name__ == "__main__":
-    text = compare(Path(sys.argv[1]) if sys.argv[1:] else REFERENCE)
-    print(text)
+    run = load_results(Path(sys.argv[1]) if sys.argv[1:] else REFERENCE).textbook.main
+    by_size = "\n".join(describe_sizes(run))
+    print(compare(run), by_size, sep="\n\n")
     if not sys.argv[1:]:
-        store(text)
+        store(by_size)
