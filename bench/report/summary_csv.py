@@ -106,18 +106,21 @@ def _scale(cell: Cell) -> float:
     return round(cell.measure.scale * cell.value, 4)
 
 
-def _read_failures(tally: Tally) -> Record:
-    overlap = tally.split_s if tally.split else tally.stale_s
+def _read_overlap(tally: Tally) -> float:
+    """Return the worst trial's time (s) with two leaders, or NaN if no trial could show it."""
     if tally.split_lasting or tally.stale_lasting:
-        overlap = math.inf
-    elif not (overlap or tally.timed):
-        overlap = math.nan
+        return math.inf
+    overlap = tally.split_s if tally.split else tally.stale_s
+    return overlap if overlap or tally.timed else math.nan
+
+
+def _read_failures(tally: Tally) -> Record:
     return {
         "unfinished_trials": tally.unfinished,
         "no_leader_trials": tally.leaderless,
         "split_brain_trials": tally.split,
         "stale_leader_trials": tally.stale,
-        "worst_two_leaders_ms": round(1e3 * overlap, 4),
+        "worst_two_leaders_ms": round(1e3 * _read_overlap(tally), 4),
     }
 
 
@@ -126,6 +129,8 @@ def _explain(section: Section, name: str, tally: Tally) -> Iterator[str]:
     messages, latency, time = (section.show(it)[name] for it in (MESSAGES, LATENCY, section.time))
     if not tally.tested:
         yield f"{Outcome.NOT_TESTED.value}: {MEANINGS[Outcome.NOT_TESTED]}"
+    elif math.isnan(_read_overlap(tally)):
+        yield f"two leaders: {Outcome.NOT_TESTED.value}, since {MEANINGS[Outcome.NOT_TESTED]}"
     if messages.has_failed:
         yield messages.failures
     # A table marks who differs from the fastest, but that changes with the size

@@ -174,6 +174,13 @@ def test_the_summary_says_that_a_fault_was_too_short(tmp_path):
     assert sorted("not tested" in str(it) for it in notes) == [False, True]
 
 
+def test_the_summary_says_that_a_pause_ended_before_the_successor_was_elected(tmp_path):
+    run = simulate(tmp_path, algorithms="ring", nodes=[5, 30], faults="pause:leader,for=500ms")
+    cells = read_summary(run)
+    assert list(cells["worst_two_leaders_ms"].isna()) == [False, True]
+    assert ["two leaders: not tested" in it for it in cells["note"]] == [False, True]
+
+
 def test_the_summary_names_every_detector_if_they_differ(tmp_path):
     notes = read_summary(simulate(tmp_path, profile="", algorithms="bully,raft", faults="leader-crash"))["note"]
     assert "a perfect detector" in notes[0]
