@@ -11,6 +11,9 @@ from bench.report.plots.figure_spec import FigureSpec, Place
 from bench.report.table.captions import describe_caveats, describe_omissions
 
 MAX_TOP_PANELS = 4  # more would push the table far down
+# A fold links a larger figure, so that the page can be mailed. That of six more failure patterns
+# has 800,000 characters for all 22 algorithms, and grows with each further pattern
+MAX_FOLDED_CHARS = 500_000
 INTERVAL_KEY = "A thin bar is a 95% confidence interval."
 
 
@@ -24,11 +27,12 @@ class RenderedFigure(NamedTuple):
     notes: list[str]  # what explains its values
     place: Place
     phone_panels: Sequence[FigurePanel] = ()  # that replace the others on a narrow screen
+    link: str | None = None  # to its file, in place of the panels
 
     @property
     def is_broad(self) -> bool:
         """Return whether it takes the whole width, as a figure does that has no separate panels."""
-        return len(self.panels) > 1 or not self.panels[0].shows
+        return len(self.panels) != 1 or not self.panels[0].shows
 
 
 def list_places(spec: FigureSpec, figure: ReportFigure) -> list[Place]:
@@ -75,8 +79,16 @@ def split_figure(
         notes = [*omissions, *figure.notes, *remarks]
         stem = f"{spec.stem}-{len(parts) + 1}" if parts else spec.stem
         own = [panels[number] for number in numbers]
-        parts.append(RenderedFigure(stem, caption, own, title, [*dict.fromkeys(notes)], place))
+        part = RenderedFigure(stem, caption, own, title, [*dict.fromkeys(notes)], place)
+        parts.append(_link_if_large(part, f"figures/{spec.stem}.svg"))
     return parts
+
+
+def _link_if_large(part: RenderedFigure, file: str) -> RenderedFigure:
+    size = sum(len(panel.svg) for panel in part.panels)
+    if part.place.is_open or size <= MAX_FOLDED_CHARS:
+        return part
+    return part._replace(panels=[], link=file)
 
 
 def _explain_panels(infos: Sequence[PanelInfo]) -> tuple[list[str], list[str]]:

@@ -2,6 +2,7 @@
 
 import io
 import math
+import re
 from dataclasses import replace
 
 import pandas as pd
@@ -9,6 +10,7 @@ import pytest
 
 from bench import api
 from bench.errors import ElectionBenchWarning
+from bench.report.html_report import build_report
 from bench.report.plots.failure_patterns import plot_failure_patterns
 from bench.report.plots.figure_spec import Place
 from bench.report.plots.placement import INTERVAL_KEY, list_places, split_figure
@@ -20,6 +22,7 @@ from bench.report.table.overview import make_overview
 from bench.report.table.pattern_cells import Property
 from bench.report.table.patterns import make_pattern_chart
 from bench.report.text_blocks import list_blocks
+from tests.helpers.figures import draw_only
 from tests.helpers.written_runs import FAILED, SIMULATED, run_of, served, system_trials, trials
 
 SIZES = [4, 7]
@@ -94,6 +97,19 @@ def test_beyond_six_patterns_whole_rows_go_into_a_fold(tmp_path):
     assert list_places(*find_figure(run, "patterns_by_n")) == 12 * [Place.OPENING]
     assert list_places(*find_figure(run, "more_patterns_by_n")) == 2 * [Place.FAULTS]
     assert "Shown by size: 6 of 7 patterns" in str(list_blocks(run))
+
+
+def test_a_fold_links_a_figure_that_is_too_large_but_the_open_page_shows_it(tmp_path, monkeypatch):
+    monkeypatch.setattr("bench.report.plots.placement.MAX_FOLDED_CHARS", 100)
+    draw_only(monkeypatch, "patterns_by_n", "more_patterns_by_n")
+    faults = [*PATTERNS, "cascade:2", "winner-crash", "crash:f1"]
+    run = simulate(tmp_path, algorithms="bully,ring", nodes=SIZES, faults=faults)
+    page = build_report(run.folder).read_text()
+    shown, linked = re.findall("<figure id=.*?</figure>", page, re.S)
+    assert ("<svg" in shown, "<svg" in linked) == (True, False)
+    (link,) = re.findall('href="(.*?)"', linked)
+    assert link == "figures/more_patterns_by_n.svg"
+    assert (run.folder / link).is_file()
 
 
 def test_text_has_the_time_by_size_after_the_messages_by_size(sweep):

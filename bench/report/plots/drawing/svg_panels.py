@@ -24,6 +24,12 @@ THEME_COLOURS = {  # colours that the page's theme replaces
 }
 REFERENCE = re.compile(r"url\(#([^)]+)\)|^#(.+)$")
 EXCESS_DIGITS = re.compile(r"(?<=\.\d\d)\d+")  # finer than a hundredth of a point
+# SVG's own defaults, and the font family, which the page sets
+NEEDLESS_STYLE = re.compile(
+    r"font-family:.*|stroke-linejoin:miter|stroke-dashoffset:0|text-anchor:start"
+)
+NO_ROTATION = re.compile(r"rotate\(-?0 [^)]*\)")
+BLANKS_AROUND_COMMAND = re.compile(r" ?([A-Za-z]) ?")  # of a path, as in `M 0 1 L 2 3 z`
 FONT = re.compile(r"font: (?:(\w+) )?([\d.]+)px [^;]*")
 
 
@@ -113,10 +119,13 @@ def _clean(element: ElementTree.Element, used: set[str]) -> None:
 
 
 def _shorten(element: ElementTree.Element) -> None:
-    """Leave out digits, blanks and repeated styles, so that a large page can be mailed."""
+    """Leave out digits, blanks, defaults and repeated styles, so that a page can be mailed."""
     for key in ("d", "x", "y"):
         if coordinates := element.get(key):
-            element.set(key, " ".join(EXCESS_DIGITS.sub("", coordinates).split()))
+            rounded = " ".join(EXCESS_DIGITS.sub("", coordinates).split())
+            element.set(key, BLANKS_AROUND_COMMAND.sub(r"\1", rounded))
+    if NO_ROTATION.fullmatch(element.get("transform", "")):
+        del element.attrib["transform"]
     # The markers of one curve can inherit their style
     styles = {child.get("style", "") if child.tag == "use" else "" for child in element}
     if len(styles) == 1 and all(styles) and not element.get("style"):
@@ -124,7 +133,8 @@ def _shorten(element: ElementTree.Element) -> None:
         for marker in element:
             del marker.attrib["style"]
     if style := element.get("style"):
-        element.set("style", re.sub("(?<=[:;]) ", "", style))
+        rules = re.sub("(?<=[:;]) ", "", style).split(";")
+        element.set("style", ";".join(it for it in rules if not NEEDLESS_STYLE.fullmatch(it)))
     if element.tag in ("g", "path", "use"):
         element.tail = None
 
