@@ -9,7 +9,9 @@ from bench.report.diff.comparison import Comparison
 from bench.report.systems import claims
 from tests.tools.fuzz_claims.lines import Line, doubt_line, find_void
 from tests.tools.fuzz_claims.places import (
+    LATENCY,
     Trials,
+    awaits_fault_end,
     doubt_places,
     elects_by_heartbeats,
     find_places,
@@ -175,6 +177,8 @@ def doubt_bar(claim: Bar, rows: list[Row]) -> Doubts:
     if claim.trials not in (None, len(cell)):
         yield "there were other trials"
     value = measure(cell, *claim.columns)
+    if claim.columns == LATENCY and any(map(awaits_fault_end, cell)):
+        value = math.nan
     says_nothing = value == 0 or claim.columns == ("messages",)
     if math.isnan(claim.value) and says_nothing and elects_by_heartbeats(cell):
         return

@@ -12,6 +12,7 @@ from tests.tools.fuzz_claims.places import (
     LATENCY,
     Doubts,
     Trials,
+    awaits_fault_end,
     doubt_places,
     elects_by_heartbeats,
     find_places,
@@ -53,6 +54,10 @@ def doubt_one(line: Line, trials: Trials) -> Doubts:
         ):
             continue
         if (head, text) == ("Messages", "—") and elects_by_heartbeats(mine):
+            continue
+        if head in ("Latency, ms", "Latency, interval") and any(map(awaits_fault_end, mine)):
+            if text not in ("—", FAILS):
+                yield "the latency is the length of the fault"
             continue
         if (head, text) == ("Latency, interval", "—") and hides_interval(line.cells.get("Latency, ms", "—"), mine):
             continue

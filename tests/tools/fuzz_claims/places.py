@@ -12,6 +12,8 @@ from tests.tools.fuzz_claims.rows import Row, find, list_values
 
 LATENCY = ("elect_s", "agree_s")
 FAILS = "fails"
+ENDINGS = ("recover", "resume", "heal", "restore", "trust")
+LOG_PRECISION_S = 1e-6
 LABELLED = {node_class.label: name for name, node_class in ALGORITHMS.items() if node_class.label}
 LABELLED |= {it.label: name for name, node_class in ALGORITHMS.items() for it in node_class.named_variants}
 Doubts = Iterator[str]
@@ -115,3 +117,16 @@ def elects_by_heartbeats(rows: list[Row]) -> bool:
     """Whether there were heartbeats, and too few other messages to reach all nodes. Then their number says nothing."""
     others = max((int(row["n"]) - 1 for row in rows), default=0)
     return measure(rows, "messages") < others and measure(rows, "detector_messages") > 0
+
+
+def awaits_fault_end(row: Row) -> bool:
+    """Return whether a fault ended during the election, whose latency is then the length of that fault."""
+    log = re.findall(r": (\w+)[^;]* after ([\d.]+)s", row.get("fault_log", ""))
+    if not log or row["verdict"] != "elected" or not all(row.get(phase) for phase in LATENCY):
+        return False
+    # The phases count from the last crash, or else from the first fault
+    crashes = [time for action, time in log if action == "crash"]
+    origin = float(crashes[-1] if crashes else log[0][1])
+    start = origin + float(row["detect_s"] or 0)
+    agreement = start + float(row["elect_s"]) + float(row["agree_s"])
+    return any(action in ENDINGS and start < float(time) < agreement + LOG_PRECISION_S for action, time in log)

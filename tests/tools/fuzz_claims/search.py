@@ -95,7 +95,7 @@ def list_changes(folder: Path, older: Path) -> Iterator[tuple[str, Comparison | 
         baseline = Baseline(book.before)
         for section in list_sections(book.main):
             for name, measure in product(section.endings, section.scored):
-                if was := baseline.compare(section, measure, name):
+                if was := baseline.compare(section, name, section.columns[measure][name]):
                     yield f"{section.n} nodes: {name} {was}", Laid(name, section.conditions.fault, section.n)
 
 
