@@ -11,6 +11,7 @@ import pytest
 from bench import api
 from bench.errors import ElectionBenchWarning
 from bench.report.html_report import build_report
+from bench.report.plots.drawing.svg_panels import FigurePanel
 from bench.report.plots.failure_patterns import plot_failure_patterns
 from bench.report.plots.figure_spec import Place
 from bench.report.plots.placement import INTERVAL_KEY, list_places, split_figure
@@ -26,6 +27,7 @@ from tests.helpers.figures import draw_only
 from tests.helpers.written_runs import FAILED, SIMULATED, run_of, served, system_trials, trials
 
 SIZES = [4, 7]
+BLANK_PANEL = FigurePanel("", "<svg/>")
 PATTERNS = {
     "none": "first election, all nodes start",
     "leader-crash": "leader crash",
@@ -125,14 +127,14 @@ def test_text_has_the_time_by_size_after_the_messages_by_size(sweep):
 def test_a_caption_explains_bars_only_if_there_are_some(tmp_path, count):
     times = [1.0 + it for it in range(count)]
     run = run_of(tmp_path / "run", *(trials(n=n, elect_s=times) for n in SIZES))
-    (part,) = split_figure(*find_figure(run, "latency_by_n"), panels=[None])
+    (part,) = split_figure(*find_figure(run, "latency_by_n"), panels=[BLANK_PANEL])
     assert part.caption == ("" if count == 3 else INTERVAL_KEY)
 
 
 def test_the_rows_share_one_note_of_each_kind(tmp_path):
     run = simulate(tmp_path, algorithms="raft", nodes=SIZES, faults="none,loss:0.1,leader-crash", trials=5)
     spec, figure = find_figure(run, "patterns_by_n")
-    (part,) = split_figure(spec, figure, list(figure.boxes))
+    (part,) = split_figure(spec, figure, [BLANK_PANEL] * len(figure.boxes))
     assert sum("Raft first waits" in note for note in part.notes) == 1
 
 
@@ -226,7 +228,7 @@ def test_a_sweep_opens_with_what_its_axis_changes_and_counts_the_other_panels(tm
     faults = ["leader-crash", "partition:leader-alone,for=1s"]  # Bully has split brain at any timeout of Raft
     run = simulate(tmp_path, algorithms="bully,raft", nodes=[3, 4, 5], faults=faults, param="raft.timeout=3,8")
     spec, figure = find_figure(run, "by_parameter")
-    top, _ = split_figure(spec, figure, list(figure.boxes))
+    top, _ = split_figure(spec, figure, [BLANK_PANEL] * len(figure.boxes))
     assert top.title == "Downtime by timeout"
     assert top.caption.endswith("A fold below has 2 more panels.")
 
