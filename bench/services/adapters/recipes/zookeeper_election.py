@@ -2,8 +2,8 @@
 
 Each replica creates an ephemeral sequential znode, and the oldest one leads. A leader steps down as
 soon as its connection is lost (SUSPENDED), or when the ensemble's leader has not answered for
-almost a session timeout. The price is that every backend failover deposes it. In kazoo 2.11 a
-replica that loses its session while waiting can win with the znode of that session, which soon
+two thirds of a session timeout. The price is that every backend failover deposes it. In kazoo 2.11
+a replica that loses its session while waiting can win with the znode of that session, which soon
 disappears and causes split brain, so the recipe checks the znode's owner. The fencing token is the
 znode's sequence number. ZooKeeper clamps session timeouts between `minSessionTimeout` (two ticks by
 default) and 40 s, and kazoo does not expose the negotiated value.
@@ -17,9 +17,6 @@ from algorithms.model import choice
 from algorithms.parameter import milliseconds
 from bench.services.adapters.servers.zookeeper import ZooKeeper
 from bench.services.model import Recipe
-
-# seconds by which a session may expire early: servers exchange session liveness only this often
-SESSION_EXPIRY_MARGIN = 1.0
 
 
 class ZooKeeperElection(Recipe):
@@ -69,8 +66,11 @@ class ZooKeeperElection(Recipe):
                     over.wait()
                     break
                 held = self.granted or self.ttl
-                self.lead(token, began + held - min(SESSION_EXPIRY_MARGIN, held / 3))
-                over.wait(held / 3)
+                interval = held / 3
+                # A follower reports live sessions to the ensemble's leader only twice a tick. So a
+                # partition can hide this renewal, and the session then counts from the one before
+                self.lead(token, began - interval + held)
+                over.wait(interval)
             self.lost()
 
         client.add_listener(listen)

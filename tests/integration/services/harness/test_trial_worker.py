@@ -237,6 +237,30 @@ finally:
 
 
 @pytest.mark.nightly
+def test_a_leader_in_zookeeper_does_not_count_on_its_latest_renewal(tmp_path: Path) -> None:
+    """It renews every 3 s of 9. A partition can hide the latest renewal, and then the session has 6 s left."""
+    need_system("zookeeper-election")
+    code = """
+import pathlib, sys, threading, time
+from bench.services.infra.process_groups import Servers
+from bench.services.adapters.servers.zookeeper import ZooKeeper
+from bench.services.adapters.recipes.zookeeper_election import ZooKeeperElection
+servers = Servers(ZooKeeper({}), 1, pathlib.Path(sys.argv[1]))
+try:
+    servers.wait_for_leader()
+    leader = ZooKeeperElection(0, [servers.all[0].ports[0]], "key", {"ttl": 9.0})
+    threading.Thread(target=leader.contend, daemon=True).start()
+    assert leader.leading.wait(30)
+    print(leader.until - time.monotonic())
+finally:
+    servers.close()
+"""
+    command = [sys.executable, "-c", code, str(tmp_path)]
+    lease = float(subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, cwd=ROOT).stdout)
+    assert 0 < lease <= 6
+
+
+@pytest.mark.nightly
 def test_a_contender_in_zookeeper_does_not_lead_with_the_node_of_a_lost_session(tmp_path: Path) -> None:
     need_system("zookeeper-election")
     code = """
