@@ -175,7 +175,9 @@ def test_the_printed_command_starts_workers_with_our_hash_seed_and_no_open_port(
         shutil.copytree(ROOT / part, site / part, ignore=shutil.ignore_patterns("__pycache__", "package"))
     path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
     environment = os.environ | {"PATH": path, "PYTHONPATH": str(site)}
-    nannies = subprocess.Popen(command, shell=True, cwd=site, env=environment, start_new_session=True)
+    nannies = subprocess.Popen(
+        command, shell=True, cwd=site, env=environment, stdout=subprocess.PIPE, start_new_session=True
+    )
     try:
         assert "another order" not in bench(*words, "--cluster", machines.address, cwd=tmp_path).stderr
         with distributed.Client(machines.address) as client:
@@ -184,8 +186,9 @@ def test_the_printed_command_starts_workers_with_our_hash_seed_and_no_open_port(
         sockets = [one for process in family for one in process.net_connections()]
         assert {one.laddr.ip for one in sockets if one.status == psutil.CONN_LISTEN} == {"127.0.0.1"}
     finally:
-        os.killpg(nannies.pid, signal.SIGKILL)
-        nannies.wait()
+        # SIGKILL would also end the resource tracker, which removes the semaphores of the nannies
+        os.killpg(nannies.pid, signal.SIGTERM)
+        nannies.communicate(timeout=300)  # the pipe closes when the last process of the group has ended
 
 
 NOTING = """
