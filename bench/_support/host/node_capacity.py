@@ -17,6 +17,9 @@ OPEN_MAX = 10_240  # macOS reports no hard limit on open files, but may refuse a
 MAX_NODES = 65_535  # a frame has 16 bits for a position
 LOG_BYTES = 5 << 29  # of all event logs together; the system gives memory only to what is written
 RECORD_BYTES = 80  # of one event in a log
+# Address space of a launcher or node, apart from the logs
+STORAGE_BYTES = 1_000_000  # for the stable storage of each node
+PROCESS_BYTES = 100_000_000  # for the interpreter, the scenario and the network state
 
 
 class SystemLimits(msgspec.Struct, frozen=True):
@@ -30,6 +33,7 @@ class SystemLimits(msgspec.Struct, frozen=True):
     kernel: tuple[float, int] = (inf, 0)  # kernel.pid_max
     group: tuple[float, int] = (inf, 0)  # of the cgroup with the least headroom
     memory: float = inf  # available, in bytes
+    address_space: float = inf  # of each process, in bytes
 
 
 class ResourceNeed(NamedTuple):
@@ -48,6 +52,11 @@ def list_needs(n: int, limits: SystemLimits) -> Iterator[ResourceNeed]:
     what = "open files (hard limit)"
     yield ResourceNeed(descriptors, 0, limits.descriptors, what, "`ulimit -n {}` as root")
 
+    # The launcher copies the logs into its reply
+    address_kb = (PROCESS_BYTES + n * STORAGE_BYTES + 2 * count_written_bytes(n)) // 1024
+    what = "kB of address space"
+    yield ResourceNeed(address_kb, 0, limits.address_space / 1024, what, "`ulimit -v {}`")
+
     processes = n + 2  # with the launcher and the command
     most, others = limits.user
     yield ResourceNeed(processes, others, most, "processes of this user", "`ulimit -u {}`")
@@ -58,10 +67,22 @@ def list_needs(n: int, limits: SystemLimits) -> Iterator[ResourceNeed]:
     what = "processes in this control group (pids.max)"
     yield ResourceNeed(processes, others, most, what, "pids.max = {}")
 
-    logs = min(LOG_BYTES, 4 * n * n * RECORD_BYTES)
-    memory = n * (NODE_BYTES + n * TABLE_BYTES) + logs
+    memory = n * (NODE_BYTES + n * TABLE_BYTES) + count_written_bytes(n)
     remedy = "freeing some, or use fewer nodes"
     yield ResourceNeed(memory / 1e6, 0, limits.memory / 1e6, "MB of memory", remedy)
+
+
+def count_written_bytes(n: int) -> int:
+    """Return how much an election with n² messages writes to the logs."""
+    return min(LOG_BYTES, 4 * n * n * RECORD_BYTES)
+
+
+def count_log_bytes(n: int) -> int:
+    """Return the most that the logs of n nodes may map, although they seldom fill it."""
+    free = read_address_limit() - PROCESS_BYTES - n * STORAGE_BYTES
+    # Linux refuses a single mapping that exceeds the memory and the swap
+    installed = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+    return int(max(count_written_bytes(n), min(LOG_BYTES, free / 2, installed)))
 
 
 def check_limits(n: int, limits: SystemLimits | None = None) -> None:
@@ -81,7 +102,8 @@ def check_limits(n: int, limits: SystemLimits | None = None) -> None:
 
 def count_fitting_clusters(n: int, most: int) -> int:
     """Return how many clusters of n nodes fit into half of what is free: from 1 to `most`."""
-    _, *shared = list_needs(n, read_limits())  # each launcher has descriptors of its own
+    # Each launcher has descriptors and an address space of its own
+    _, _, *shared = list_needs(n, read_limits())
     fitting = min((need.limit - need.others) / 2 / need.own for need in shared)
     return max(1, int(min(most, fitting)))
 
@@ -96,6 +118,7 @@ def read_limits() -> SystemLimits:
         kernel=read_kernel_limit(),
         group=min(groups, key=lambda group: group[0] - group[1], default=(inf, 0)),
         memory=available,
+        address_space=read_address_limit(),
     )
 
 
@@ -105,6 +128,14 @@ def read_descriptor_limit() -> int:
 
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     return max(soft, OPEN_MAX) if hard == resource.RLIM_INFINITY else hard
+
+
+def read_address_limit() -> float:
+    """Return the bytes that a process may map (RLIMIT_AS)."""
+    import resource
+
+    soft, _ = resource.getrlimit(resource.RLIMIT_AS)
+    return inf if soft == resource.RLIM_INFINITY else soft
 
 
 def read_user_limit() -> tuple[float, int]:
