@@ -440,6 +440,7 @@ class Execution(msgspec.Struct, kw_only=True):
     depth: int = 0
     max_hop: int = 0
     max_detector_hop: int = 0  # of the suite's heartbeats, where a busy machine can delay them
+    max_send_wait: int = 0  # from the end of a handler until one of its messages was written
     live: tuple[Position, ...] = ()  # positions that were up at the end
     # What each position drew, if the algorithm declares a message for that; None if unknown
     draws: dict[Position, tuple[int, ...]] | None = {}
@@ -452,8 +453,11 @@ class Execution(msgspec.Struct, kw_only=True):
 
     @property
     def slowest_hop(self) -> int:
-        """Return the longest time (ns) of any message, by which the network's timing is judged."""
-        return max(self.max_hop, self.max_detector_hop)
+        """Return a bound (ns) on the time of any message, by which the network's timing is judged.
+
+        It counts from the end of the sending handler, as that handler's timers do.
+        """
+        return self.max_send_wait + max(self.max_hop, self.max_detector_hop)
 
 
 def kinds_of(node_class: type[Node]) -> list[type[Message]]:

@@ -1,16 +1,33 @@
 """Elections whose handlers take time, or whose messages fill the pipes."""
 
+import hashlib
+import os
+import subprocess
+import sys
+import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
+from time import sleep
 
 from algorithms.model import Message, Model, Node
 
 WORK_S = 0.03
+LONG_WORK_S = 0.9
 
 
 def work(seconds):
     end = time.thread_time() + seconds
     while time.thread_time() < end:
         sum(range(100))
+
+
+def hash_password():
+    hashlib.pbkdf2_hmac("sha256", b"password", b"salt", 40_000)
+
+
+def in_thread(function, *arguments):
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(function, *arguments).result()
 
 
 class Hello(Message, frozen=True):
@@ -54,6 +71,85 @@ class Sleeping(Greeting):
         time.sleep(WORK_S)
 
 
+class WorkingInThread(Greeting):
+    def prepare(self):
+        in_thread(work, WORK_S)
+
+
+class WorkingLong(Greeting):
+    def prepare(self):
+        work(LONG_WORK_S)
+
+
+class WorkingLongInThread(Greeting):
+    def prepare(self):
+        in_thread(work, LONG_WORK_S)
+
+
+class WorkingInChild(Greeting):
+    def prepare(self):
+        program = f"import time\nwhile time.process_time() < {WORK_S}: pass"
+        subprocess.run([sys.executable, "-I", "-S", "-c", program], check=True, timeout=60)
+
+
+class SleepingBesideThread(Greeting):
+    def prepare(self):
+        in_thread(work, WORK_S)
+        sleep(WORK_S)
+
+
+class Hashing(Greeting):
+    def prepare(self):
+        hash_password()
+
+
+class HashingInThread(Greeting):
+    def prepare(self):
+        in_thread(hash_password)
+
+
+class Spawning(Greeting):
+    def prepare(self):
+        subprocess.run([sys.executable, "-I", "-S", "-c", "pass"], check=True)
+
+
+class Syncing(Greeting):
+    def prepare(self):
+        with tempfile.TemporaryFile(buffering=0) as file:
+            file.write(bytes(4096))
+            os.fsync(file.fileno())
+
+
+class Hungry(Greeting):
+    """Its processes grow so much that they are replaced."""
+
+    def prepare(self):
+        self.table = b"x" * 8_000_000
+
+
+class SlowAtFirst(Greeting):
+    """The first use in each process takes long, as that of an import does."""
+
+    def prepare(self):
+        if "SLOW_AT_FIRST" not in os.environ:
+            os.environ["SLOW_AT_FIRST"] = "done"
+            work(10 * WORK_S)
+
+
+class Announcing(Greeting):
+    """Only the highest id sends, and each copy takes long to write."""
+
+    padding = bytes(500_000)
+
+    def on_start(self):
+        if self.id > max(self.ports):
+            self.broadcast(Hello(self.id, self.padding))
+            self.elect(self.id)
+
+    def on_hello(self, port, msg):
+        self.elect(msg.id)
+
+
 class Hanging(Greeting):
     def prepare(self):
         time.sleep(600)
@@ -61,6 +157,10 @@ class Hanging(Greeting):
 
 class Bulky(Greeting):
     padding = bytes(200_000)  # three times what a pipe holds
+
+
+class VeryBulky(Greeting):
+    padding = bytes(500_000)
 
 
 class Multiplying(Greeting):

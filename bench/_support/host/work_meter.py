@@ -1,46 +1,38 @@
-"""Tell the time that a process works or blocks from the time that it waits for a core."""
+"""Tell the time that a process works or blocks from the time that it waits for a core.
+
+A *helper* is another thread of the process, or a child process. While a thread waits for a helper,
+it also waits for that helper to get a core, and the kernel keeps no record of this once the helper
+has ended. So a helper costs its CPU time, and the wait for it costs nothing.
+"""
 
 import os
 import resource
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from functools import cache
-from typing import NamedTuple
 
+from bench._support.host.core_waits import SCHEDULER_STATISTICS, CoreWaits
 from bench._support.host.platforms import IS_LINUX
+from bench._support.host.timed_sleep import TimedSleep
 
-SCHEDULER_STATISTICS = "/proc/{}/schedstat"  # only Linux has them
 # A shorter time off the CPU is not examined: the two clocks are not read at the same instant
 MIN_BLOCKED_NS = 20_000
 MIN_FROZEN_NS = 1_000_000  # nor is a shorter time on the CPU, which is less than a tick
+MIN_HELPED_NS = 5000  # some of the clocks of helpers count whole microseconds
 # Linux's CPUCLOCK_PROF of the calling thread: its CPU time as the timer interrupt has sampled it
 SAMPLED_CPU_CLOCK = -4
-
-
-class CoreWaits(NamedTuple):
-    """How long and how often a process has waited for a core."""
-
-    total_ns: int = 0
-    times: int = 0
-
-    @classmethod
-    def parse(cls, statistics: bytes) -> "CoreWaits":
-        _, total, times = statistics.split()
-        return cls(int(total), int(times))
-
-
-def read_core_waits(pid: int) -> CoreWaits:
-    """Return the waits of a process so far; none if the system does not tell."""
-    try:
-        with open(SCHEDULER_STATISTICS.format(pid), "rb") as file:
-            return CoreWaits.parse(file.read())
-    except OSError:
-        return CoreWaits()
 
 
 def count_blockings() -> int:
     """Count how often this process has given up its core, as to sleep or for I/O."""
     return resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw
+
+
+def read_children_ns() -> int:
+    """Return the CPU time of the children that have ended, and of their descendants."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return round((usage.ru_utime + usage.ru_stime) * 1e9)
 
 
 @cache
@@ -55,20 +47,35 @@ def read_tick_ns() -> int | None:
 @cache
 def can_measure_work() -> bool:
     """Return whether `WorkMeter` works here; a sandbox may count CPU time in coarse ticks."""
-    blockings = count_blockings()
     readings = set()
     for _ in range(5):
         time.sleep(0.0002)
         readings.add(time.thread_time_ns())
-    return len(readings) > 3 and count_blockings() > blockings
+    return len(readings) > 3
+
+
+@cache
+def can_measure_blocking() -> bool:
+    """Return whether this system tells a sleep from a wait for a core, which macOS does not."""
+    blockings = count_blockings()
+    for _ in range(5):
+        time.sleep(0.0002)
+        if count_blockings() > blockings:
+            return True
+    return False
 
 
 class WorkMeter:
-    """Measures what this thread would take on a core of its own: CPU time, sleep and I/O."""
+    """Measures what this thread would take on a core of its own: CPU time, sleep and I/O.
 
-    def __init__(self) -> None:
+    `on_freeze` is called after a lap whose CPU time may include a freeze of the machine.
+    """
+
+    def __init__(self, on_freeze: Callable[[], None] = lambda: None) -> None:
+        self.on_freeze = on_freeze
         self.excused_at = 0
         self.tick = read_tick_ns()
+        self.counts_blocking = can_measure_blocking()
         self.statistics: int | None = None  # open for as long as the process lives
         with suppress(OSError):
             self.statistics = os.open(SCHEDULER_STATISTICS.format("self"), os.O_RDONLY)
@@ -76,9 +83,14 @@ class WorkMeter:
 
     def restart(self) -> None:
         """Leave out the time since the last lap."""
+        TimedSleep.total_ns = 0
         self.blockings = count_blockings()
         self.sampled = time.clock_gettime_ns(SAMPLED_CPU_CLOCK) if self.tick else 0
         self.waited = self.read_waited()
+        # This thread's clock is read first here and last in `measure_helpers`, so that the time
+        # between the readings is never taken for a helper's
+        own = time.thread_time_ns()
+        self.helpers = time.process_time_ns() - own + read_children_ns()
         self.wall = time.monotonic_ns()
         self.cpu = time.thread_time_ns()
 
@@ -96,28 +108,41 @@ class WorkMeter:
             self.wall = wall
             self.cpu = cpu
             return worked
-        length = self.confirm_work(worked) + self.measure_blocked(off_cpu)
+        if self.suspects_freeze(worked):
+            self.on_freeze()
+        blocked = self.measure_blocked(off_cpu)
+        helped = self.measure_helpers()
+        if helped:  # any other time may have been a helper's wait for a core
+            blocked = min(max(0, blocked - helped), TimedSleep.total_ns or 0)
         self.restart()
-        return length
+        return worked + helped + blocked
 
-    def confirm_work(self, worked: int) -> int:
-        """Return this lap's ns on the CPU, unless timer interrupts show that it did not run.
+    def suspects_freeze(self, worked: int) -> bool:
+        """Return whether timer interrupts saw far less than this lap's ns on the CPU.
 
         When a hypervisor freezes a core, the guest may book that as CPU time of the current thread:
-        up to 99 ms at once, in 7 of 120 trials on a throttled virtual machine [measured].
+        up to 99 ms at once, in 7 of 120 trials on a throttled virtual machine [measured]. That is
+        no proof: on a busy core, a thread may do all of its work between the interrupts.
         """
         if not self.tick:
-            return worked
+            return False
         sampled = time.clock_gettime_ns(SAMPLED_CPU_CLOCK) - self.sampled
-        is_plausible = worked <= 2 * (sampled + self.tick)
-        return worked if is_plausible else sampled
+        return worked > 2 * (sampled + self.tick)
 
     def measure_blocked(self, off_cpu: int) -> int:
         """Return how many of this lap's ns off the CPU were no wait for a core."""
-        if count_blockings() == self.blockings or self.excused_at >= self.wall:
+        if not self.counts_blocking or self.excused_at >= self.wall:
+            return 0
+        if count_blockings() == self.blockings:
             return 0
         waited = self.read_waited() - self.waited
         return max(0, off_cpu - waited)
+
+    def measure_helpers(self) -> int:
+        """Return the CPU time (ns) that helpers have used in this lap."""
+        helpers = read_children_ns() + time.process_time_ns() - time.thread_time_ns()
+        helped = helpers - self.helpers
+        return helped if helped >= MIN_HELPED_NS else 0
 
     def read_waited(self) -> int:
         if self.statistics is None:

@@ -198,6 +198,7 @@ class HostGroup(LocalNodes):
             case Load(scenario, generation, offsets):
                 self.stalls.reset()
                 self.clock.offset[0] = offsets[self.index]
+                self.retire_grown()
                 self.load(scenario)
                 self.generation = generation  # also if this host has missed a trial
             case Act(action, position):

@@ -21,13 +21,14 @@ from bench.engines.processes.ipc.launcher_protocol import (
     Opened,
 )
 from bench.engines.processes.ipc.message_kinds import check_message_types
-from bench.engines.processes.testbed import Testbed, observe_undisturbed
+from bench.engines.processes.testbed import Testbed, choose_warm_up, observe_undisturbed
 from bench.errors import HarnessError
 from bench.trial.resolve import list_origins
 from bench.trial.scenario import Scenario
 
 # Larger fault-free rings get pipes only between neighbours
 MAX_FULL_MESH = 1024
+LAUNCHER_ENDED = "the launcher of the node processes was killed or crashed"
 
 
 def stays_on_ring(scenario: Scenario) -> bool:
@@ -106,16 +107,15 @@ class LauncherClient(Testbed):
             self.receive()  # this answer is no longer needed
         try:
             self.pipe.send_bytes(msgspec.msgpack.encode(request))
-        except OSError as error:
-            raise HarnessError(f"the launcher of the node processes ended: {error}") from None
+        except OSError:
+            raise HarnessError(LAUNCHER_ENDED) from None
 
     def receive(self) -> Any:
         """Wait for the launcher's answer; a failure is raised as a `HarnessError`."""
         try:
             reply: LauncherReply = self.decode(self.pipe.recv_bytes())
-        except (EOFError, OSError) as error:
-            reason = error or "end of file"
-            raise HarnessError(f"the launcher of the node processes ended: {reason}") from None
+        except (EOFError, OSError):
+            raise HarnessError(LAUNCHER_ENDED) from None
         if isinstance(reply, Failure):
             raise HarnessError(reply.reason)
         return reply
@@ -169,14 +169,14 @@ class LauncherClient(Testbed):
         """Accept any trial as the next one."""
         return True
 
-    def begin(self, scenario: Scenario) -> None:
+    def begin(self, scenario: Scenario, warm_up: Scenario | None = None) -> None:
         """Begin a trial, on a new cluster if the one that is open does not suit it."""
         check_message_types(scenario.algorithm)
         is_virtual = bool(scenario.virtual_clock)
         lacks_pipes = self.ring and not stays_on_ring(scenario)
         if (self.n, self.is_virtual) != (scenario.n, is_virtual) or lacks_pipes:
             self.open(scenario.n, needs_ring_cluster(scenario), is_virtual=is_virtual)
-        self.request = Observe(scenario)
+        self.request = Observe(scenario, warm_up)
         self.send(self.request)
 
     def finish(self) -> Observation:
@@ -191,4 +191,8 @@ class LauncherClient(Testbed):
 
     def observe(self, scenario: Scenario) -> Observation:
         self.begin(scenario)
+        return self.finish()
+
+    def observe_warm(self, scenario: Scenario) -> Observation:
+        self.begin(scenario, choose_warm_up(scenario))
         return self.finish()

@@ -15,7 +15,7 @@ from bench._support.host.adaptive_pool import WORKER_START_INTERVAL_S, has_spare
 from bench.engines.processes.ipc.launcher_protocol import Observation
 from bench.engines.processes.launcher_client import LauncherClient, needs_ring_cluster
 from bench.engines.processes.measure_hop_bound import HOP_ALGORITHM, MEASUREMENT_TIMEOUT
-from bench.engines.processes.testbed import without_faults
+from bench.engines.processes.testbed import choose_warm_up, without_faults
 from bench.trial.execution_record import COMPLETE
 from bench.trial.scenario import Scenario, is_program
 
@@ -133,7 +133,7 @@ class LauncherPool(ExitStack):
             if free:
                 index, scenario = self.take_next(waiting, at_once)
                 self.running[free[0]] = (index, scenario)
-                free[0].begin(scenario)
+                free[0].begin(scenario, choose_warm_up(scenario))
             yield from self.collect(stagger if free else WORKER_START_INTERVAL_S)
         while self.running:
             yield from self.collect(None)

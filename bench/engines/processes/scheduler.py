@@ -232,7 +232,8 @@ def run_cell(
         pool.run(without_faults(scenario))
     for planned in cell:
         scenario = planned.scenario
-        yield engine.finish(job, planned, *read_observation(pool.observe(scenario), scenario))
+        seen = pool.observe_warm(scenario)
+        yield engine.finish(job, planned, *read_observation(seen, scenario))
 
 
 def measure_speed(pool: LauncherClient, sizes: Sequence[int]) -> dict[str, Any]:

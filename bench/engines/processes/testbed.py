@@ -16,6 +16,7 @@ from bench.trial.execution_record import Execution, StopReason
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import Fault
 from bench.trial.limits import BEYOND_LIMIT
+from bench.trial.resolve import is_users_code
 from bench.trial.scenario import Scenario
 
 MAX_ATTEMPTS = 3  # at a trial that something outside the suite disturbs
@@ -35,6 +36,10 @@ class Testbed(ABC):
     def observe(self, scenario: Scenario) -> Observation:
         """Run one trial and return its observation."""
 
+    def observe_warm(self, scenario: Scenario) -> Observation:
+        """Run one trial whose times count, after a warm-up if a process is known to be cold."""
+        return self.observe(scenario)
+
     def run(self, scenario: Scenario) -> Execution:
         """Run one trial; `observe` has the raw logs."""
         return make_execution(self.observe(scenario), scenario)
@@ -44,6 +49,15 @@ def without_faults(scenario: Scenario) -> Scenario:
     """Return the quickest election like this one. Delays cost time only on the wall clock."""
     latency = scenario.latency if scenario.virtual_clock else ""
     return replace(scenario, faults=WITHOUT_FAULTS, detector=Detector.PERFECT, latency=latency)
+
+
+def choose_warm_up(scenario: Scenario) -> Scenario | None:
+    """Return the unrecorded trial that cold processes run before this one, if it needs one."""
+    if scenario.virtual_clock and is_users_code(scenario.algorithm):
+        return scenario  # this also reaches the handlers of its faults, and waits for no timeout
+    if scenario.plan.settled:
+        return None  # its set-up is an election
+    return without_faults(scenario)
 
 
 def observe_undisturbed(first: Observation, again: Callable[[], Observation]) -> Observation:

@@ -6,35 +6,53 @@ from types import SimpleNamespace
 import pytest
 
 from bench._support.host import work_meter
+from bench._support.host.timed_sleep import TimedSleep
 
 MS = 1_000_000
 
 
 @pytest.fixture
-def measure(monkeypatch):
-    """Return the length (ms) of a lap in which the kernel's counters grow by so many ms."""
-    counters = dict.fromkeys(("wall", "cpu", "sampled", "waited", "blockings"), 1)
+def freezes():
+    return []
+
+
+@pytest.fixture
+def meter(monkeypatch, freezes):
+    """Return a meter whose `counters` stand in for those of the kernel, in ms."""
+    counters = dict.fromkeys(("wall", "cpu", "threads", "children", "sampled", "waited", "blockings"), 1)
     clocks = SimpleNamespace(
         monotonic_ns=lambda: counters["wall"] * MS,
         thread_time_ns=lambda: counters["cpu"] * MS,
+        process_time_ns=lambda: (counters["cpu"] + counters["threads"]) * MS,
         clock_gettime_ns=lambda _: counters["sampled"] * MS,
     )
     monkeypatch.setattr(work_meter, "time", clocks)
     monkeypatch.setattr(work_meter, "read_tick_ns", lambda: 4 * MS)
+    monkeypatch.setattr(work_meter, "can_measure_blocking", lambda: True)
     monkeypatch.setattr(work_meter, "count_blockings", lambda: counters["blockings"])
+    monkeypatch.setattr(work_meter, "read_children_ns", lambda: counters["children"] * MS)
     monkeypatch.setattr(work_meter.WorkMeter, "read_waited", lambda _: counters["waited"] * MS)
-    meter = work_meter.WorkMeter()
-
-    def lap(is_excused=False, **growth):
-        if is_excused:
-            meter.excuse()
-        for name, amount in growth.items():
-            counters[name] += amount
-        return meter.lap() / MS
-
-    yield lap
+    monkeypatch.setattr(TimedSleep, "total_ns", None)
+    meter = work_meter.WorkMeter(lambda: freezes.append(1))
+    meter.counters = counters
+    yield meter
     if meter.statistics is not None:
         os.close(meter.statistics)
+
+
+@pytest.fixture
+def measure(meter):
+    """Return the length (ms) of a lap in which the kernel's counters grow by so many ms."""
+
+    def lap(is_excused=False, slept=0, **growth):
+        if is_excused:
+            meter.excuse()
+        TimedSleep.total_ns += slept * MS
+        for name, amount in growth.items():
+            meter.counters[name] += amount
+        return meter.lap() / MS
+
+    return lap
 
 
 def test_the_wait_for_a_core_does_not_count(measure):
@@ -51,6 +69,22 @@ def test_an_excuse_holds_for_one_lap(measure):
     assert measure(wall=51, cpu=1, blockings=1) == 51
 
 
-def test_a_frozen_core_does_not_count_however_the_kernel_books_it(measure):
+@pytest.mark.parametrize("helper", ["threads", "children"])
+def test_a_helper_costs_its_cpu_time_and_not_its_wait_for_a_core(measure, helper):
+    assert measure(wall=500, cpu=1, blockings=1, **{helper: 10}) == 11
+    assert measure(wall=500, cpu=1, blockings=2, slept=30, **{helper: 10}) == 41
+    assert measure(wall=31, cpu=1, blockings=1, slept=30, **{helper: 10}) == 31  # it worked during the sleep
+    assert measure(wall=21, cpu=1, blockings=1) == 21
+
+
+def test_where_sleep_cannot_be_told_from_a_wait_only_cpu_time_counts(meter, measure):
+    meter.counts_blocking = False
+    assert measure(wall=51, cpu=1, threads=2, blockings=1, slept=30) == 3
+
+
+def test_work_that_no_timer_interrupt_saw_counts_and_is_a_suspected_freeze(measure, freezes):
     assert measure(wall=100, cpu=1) == 1
-    assert measure(wall=100, cpu=78) == 0
+    assert measure(wall=100, cpu=78, sampled=76) == 78
+    assert not freezes
+    assert measure(wall=100, cpu=78) == 78
+    assert len(freezes) == 1

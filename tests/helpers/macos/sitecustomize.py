@@ -2,8 +2,8 @@
 
 PYTHONPATH=$PWD/tests/helpers/macos make bench
 
-The differences are those of Apple's manual pages and psutil's documentation. The kernel is still
-Linux, so this shows nothing about macOS's scheduler, timers or system libraries.
+The differences are those of Apple's manual pages and sources, and of psutil's documentation. The kernel
+is still Linux, so this shows nothing about macOS's scheduler, timers or system libraries.
 """
 
 import ctypes
@@ -11,6 +11,7 @@ import fcntl
 import os
 import resource
 import select
+import signal
 import sys
 import time
 from collections import namedtuple
@@ -29,7 +30,7 @@ LINUX_ONLY = {
 PIPE_BYTES = 4096  # the least that Linux allows; a pipe of macOS holds 512 to 65,536
 DEFAULT_OPEN_FILES = 256
 OPEN_MAX = 10_240
-real = SimpleNamespace(**vars(os) | vars(resource))
+real = SimpleNamespace(**vars(os) | vars(resource), sigwait=signal.sigwait)
 
 
 def pipe():
@@ -66,8 +67,18 @@ def setrlimit(which, limits):
 
 
 def getrusage(who):
-    user, system, peak_kb, *rest = real.getrusage(who)
-    return resource.struct_rusage((user, system, peak_kb * 1024, *rest))
+    """Count bytes, and no sleep as a voluntary context switch (XNU's kern_synch.c)."""
+    user, system, peak_kb, *rest, voluntary, involuntary = real.getrusage(who)
+    return resource.struct_rusage((user, system, peak_kb * 1024, *rest, 0, voluntary + involuntary))
+
+
+def sigwait(signals):
+    """Return one of the signals also when a paused process resumes (XNU's kern_sig.c)."""
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCONT])
+    if real.sigwait([*signals, signal.SIGCONT]) == signal.SIGCONT:
+        signal.raise_signal(signal.SIGCONT)  # for its handler
+    signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+    return min(signals)
 
 
 class Library(ctypes.CDLL):
@@ -130,6 +141,7 @@ if hasattr(os, "process_cpu_count"):  # since Python 3.13; on Linux it calls `sc
     os.process_cpu_count = os.cpu_count
 select.PIPE_BUF = 512
 ctypes.CDLL = Library
+signal.sigwait = sigwait
 for function in (pipe, write, posix_spawn):
     setattr(os, function.__name__, function)
 for function in (getrlimit, setrlimit, getrusage):

@@ -318,6 +318,7 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
         depth=max(words[shm.DEPTH] for words in counts),
         max_hop=max(state.after[shm.MAX_HOP] for state in nodes),
         max_detector_hop=max(state.after[shm.MAX_DETECTOR_HOP] for state in nodes),
+        max_send_wait=max(state.after[shm.MAX_SEND_WAIT] for state in nodes),
         live=tuple(position for position, state in enumerate(nodes) if state.alive),
         draws=collect_draws(observation, scenario),
         monitor=monitor,

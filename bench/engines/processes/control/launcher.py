@@ -19,11 +19,11 @@ import msgspec
 
 from bench._support.host.fork import die_with_parent
 from bench._support.host.node_capacity import read_descriptor_limit
+from bench._support.host.timed_sleep import time_blocking_calls
 from bench.engines.processes.control.interactive_trial import InteractiveTrialRunner, decode_request
 from bench.engines.processes.control.local_nodes import LocalNodes
 from bench.engines.processes.control.nodes import TrialAbortedError
-from bench.engines.processes.control.overload import OverloadDetector
-from bench.engines.processes.control.trial_runner import TrialRunner
+from bench.engines.processes.control.trial_repeater import TrialRepeater
 from bench.engines.processes.control.virtual_nodes import VirtualNodes
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc.launcher_protocol import (
@@ -95,6 +95,7 @@ class Launcher:
     def __init__(self, connection: Connection) -> None:
         self.connection = connection
         self.nodes: LocalNodes | None = None
+        self.repeater: TrialRepeater | None = None
 
     def serve(self) -> None:
         """Answer until the parent has no more requests or closes the connection."""
@@ -115,13 +116,10 @@ class Launcher:
         match request:
             case Open():
                 return self.open(request)
-            case Observe(scenario):
-                if self.nodes is None:
+            case Observe():
+                if self.repeater is None:
                     return Failure("no cluster is open")
-                runner = TrialRunner(self.nodes, scenario)
-                if not scenario.virtual_clock:
-                    runner.quiescence.overload = OverloadDetector(self.nodes, scenario)
-                return runner.run()
+                return self.repeater.observe(request)
             case ObserveLive(scenario):
                 if self.nodes is None:
                     return Failure("no cluster is open")
@@ -148,6 +146,7 @@ class Launcher:
             self.nodes = LocalNodes(
                 request.n, self.connection, request.ring, request.logging, request.lasting
             )
+        self.repeater = TrialRepeater(self.nodes)
         return Opened(time.monotonic() - began, tuple(self.nodes.pids.values()))
 
     def stop(self) -> None:
@@ -155,6 +154,7 @@ class Launcher:
         if self.nodes is not None:
             self.nodes.stop()
             self.nodes = None
+            self.repeater = None
 
 
 def prepare_process() -> Connection:
@@ -170,6 +170,7 @@ def prepare_process() -> Connection:
     signal.signal(signal.SIGALRM, check_main_thread)
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (read_descriptor_limit(), hard))
+    time_blocking_calls()  # before any algorithm is imported
     warm_up_interpreter()
     gc.enable()
     return Connection(descriptor)

@@ -19,7 +19,7 @@ from multiprocessing.connection import Connection
 
 from algorithms.model import Position
 from bench._support.host.fork import die_with_parent
-from bench._support.host.node_capacity import LOG_BYTES
+from bench._support.host.node_capacity import count_log_bytes
 from bench._support.host.platforms import IS_LINUX
 from bench.engines.processes.control.nodes import (
     ACK_TIMEOUT,
@@ -274,7 +274,7 @@ class LocalNodes(Nodes):
             ended, _ = os.waitpid(pid, os.WNOHANG)
             if ended:
                 self.mark_dead(position)
-            elif position not in wanted or self.has_grown(position):
+            elif position not in wanted:
                 self.kill(position)
         self.drain()
         self.in_transit.clear()
@@ -296,9 +296,12 @@ class LocalNodes(Nodes):
             if cpu_ns := read_cpu_ns(pid):
                 book_usage(words, Usage(cpu_ns, words[shm.SWITCHES_READ], words[shm.RSS]))
 
-    def has_grown(self, position: Position) -> bool:
-        words = self.memory.words_of(position)
-        return words[shm.RSS] > words[shm.FIRST_RSS] + MAX_RSS_GROWTH_KB
+    def retire_grown(self) -> None:
+        """Kill the processes whose memory has grown, so that the next trial gets new ones."""
+        for position in tuple(self.pids):
+            words = self.memory.words_of(position)
+            if words[shm.RSS] > words[shm.FIRST_RSS] + MAX_RSS_GROWTH_KB:
+                self.kill(position)
 
     def drain(self) -> None:
         while ready := self.dead_inboxes.poll(0):
@@ -425,7 +428,7 @@ class LocalNodes(Nodes):
 def choose_capacity(n: int, lasting: bool) -> int:
     """Return the records per log; a `lasting` trial gets more if memory allows."""
     usual = 20 * n + 125_000
-    most = LOG_BYTES // RECORD.size // n
+    most = count_log_bytes(n) // RECORD.size // n
     return min(10 * usual if lasting else usual, most)
 
 

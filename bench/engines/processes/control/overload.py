@@ -4,8 +4,8 @@ Timers then expire while nodes wait for a core, and the trial says nothing about
 A late hop alone does not show that: its cause may be a pause, a slow link or a slow handler.
 """
 
+from bench._support.host.core_waits import CoreWaits, read_core_waits
 from bench._support.host.stalls import MACHINE_OVERLOADED
-from bench._support.host.work_meter import CoreWaits, read_core_waits
 from bench.engines.processes.control.nodes import ExternalKillError, Nodes
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.trial.scenario import Scenario

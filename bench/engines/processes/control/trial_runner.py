@@ -248,14 +248,16 @@ class TrialRunner:
         nodes.drain()
         self.incarnations[position] += 1
         nodes.restart(position)
-        nodes.wait(only)
+        self.await_acks(only)
         incarnation = self.incarnations[position]
         flags = pipe_frames.RECOVERS | pipe_frames.INITIATOR
         nodes.send_command(NodeCommand.RESET, only, number=incarnation, flags=flags)
-        nodes.wait(only, self.reset_timeout)
+        self.await_acks(only, self.reset_timeout)
         if self.scenario.has_perfect_detector:
             for dead in [other for other in range(nodes.n) if other not in self.pids]:
-                nodes.run_command(NodeCommand.SUSPECT, only, dead, pipe_frames.RECOVERS)
+                flags = pipe_frames.RECOVERS
+                nodes.send_command(NodeCommand.SUSPECT, only, number=dead, flags=flags)
+                self.await_acks(only)
         nodes.send_command(NodeCommand.WAKE, only)
 
     def pause(self, position: Position) -> None:
@@ -281,15 +283,24 @@ class TrialRunner:
         others = self.unpaused(others)
         for victim in victims:
             self.nodes.send_command(NodeCommand.SUSPECT, others, number=victim)
-        if self.scenario.virtual_clock:
-            # All know in the same instant, so none has to wait for another's long handler
-            self.quiescence.dirty = True
-        else:
-            self.nodes.wait(others)
+        self.await_acks(others)
         self.nodes.send_command(NodeCommand.WAKE, others)
 
     def trust(self, position: Position, others: tuple[Position, ...]) -> None:
-        self.nodes.run_command(NodeCommand.TRUST, self.unpaused(others), number=position)
+        others = self.unpaused(others)
+        self.nodes.send_command(NodeCommand.TRUST, others, number=position)
+        self.await_acks(others)
+
+    def await_acks(self, of: tuple[Position, ...], timeout: float = ACK_TIMEOUT) -> None:
+        """Wait for the last command of an injection, unless that would advance the virtual clock.
+
+        There, all that is injected together happens in one instant, and each node finds its
+        commands in order when its next turn begins.
+        """
+        if self.scenario.virtual_clock:
+            self.quiescence.dirty = True  # so the trial cannot end before they are read
+        else:
+            self.nodes.wait(of, timeout)
 
     def unpaused(self, positions: tuple[Position, ...]) -> tuple[Position, ...]:
         """Return the `positions` that are not paused and can thus execute a command."""

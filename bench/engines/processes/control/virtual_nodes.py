@@ -2,7 +2,8 @@
 
 A window is no longer than the shortest link delay, so nothing that is sent in it arrives in it.
 The nodes that have work in a window may thus take their turns in any order, on any number of cores.
-This is conservative parallel discrete-event simulation, as in Shadow (https://shadow.github.io).
+This is conservative parallel discrete-event simulation, with windows as in Shadow
+(https://shadow.github.io).
 Between two windows no node runs, and the launcher reads counters and injects faults.
 """
 
@@ -16,11 +17,13 @@ from multiprocessing.connection import Connection
 
 from algorithms.model import Position
 from bench._support.host.stalls import describe_stall
-from bench._support.host.work_meter import FixedCostMeter, WorkMeter
+from bench._support.host.work_meter import FixedCostMeter, WorkMeter, can_measure_blocking
 from bench.engines.processes.control.local_nodes import LocalNodes
 from bench.engines.processes.control.nodes import ACK_TIMEOUT, SuspendedError, TrialAbortedError
+from bench.engines.processes.control.turn_timer import TurnTimer
 from bench.engines.processes.control.window_length import choose_window
 from bench.engines.processes.ipc import pipe_frames
+from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.launcher_protocol import Open
 from bench.engines.processes.ipc.turns import Report, Turns
 from bench.engines.processes.node.clocks import VirtualClock
@@ -32,9 +35,9 @@ from bench.trial.scenario import Scenario
 
 # The longest window while the launcher must react at once: to an acknowledgement or a crash point
 REACTION_NS = 100_000
-# Nodes that have their turn at once. Among many more, a slow handler would seem to hang
-MAX_RUNNING = 8
+MAX_RUNNING = 8  # nodes that have their turn at once
 CHECK_EVERY = 0.02  # real seconds without a report, after which a node may have died
+TIME_TURNS_EVERY = LOOK_EVERY / 4  # real seconds without a report
 
 
 class VirtualNodes(LocalNodes):
@@ -46,14 +49,14 @@ class VirtualNodes(LocalNodes):
         due: when each node that is awake next has work, apart from the frames in its inbox.
         frames_due: the earliest time at which those frames can be due.
         undelivered: the frames for each paused node that its inbox had no room for.
-        turn_timeout: real seconds after which a node that has its turn is given up.
+        turn_timeout: seconds of its own after which a node that has its turn is given up.
     """
 
     def __init__(self, request: Open, parent: Connection) -> None:
         self.fixed_cost_ns = request.fixed_cost_ns
         # One node at a time also fixes the order of the frames in an inbox
         self.max_running = MAX_RUNNING if self.fixed_cost_ns is None else 1
-        self.turns = Turns()
+        self.turns = Turns(request.n)
         self.time = 10**9
         self.window = REACTION_NS
         self.has_crash_point = False
@@ -69,6 +72,7 @@ class VirtualNodes(LocalNodes):
 
     def start(self) -> None:
         self.memory.clock = self.now
+        can_measure_blocking()  # the nodes inherit the answer
         super().start()
 
     def fork(self, position: Position) -> None:
@@ -81,7 +85,12 @@ class VirtualNodes(LocalNodes):
         self.close_other_pipes(position, self.turns.writer)
         inbox = self.inboxes[position]
         cost = self.fixed_cost_ns
-        self.meter = WorkMeter() if cost is None else FixedCostMeter(cost)
+        freezes = self.memory.column(shm.FREEZES)
+
+        def count_freeze() -> None:
+            freezes[position] += 1
+
+        self.meter = WorkMeter(count_freeze) if cost is None else FixedCostMeter(cost)
         clock = VirtualClock(position, inbox, self.turns, self.meter)
         self.memory.clock = clock.now
         io = pipe_frames.FrameIO(clock.read, clock.write)
@@ -95,6 +104,7 @@ class VirtualNodes(LocalNodes):
     def mark_dead(self, position: Position) -> None:
         super().mark_dead(position)
         self.due.pop(position, None)
+        self.turns.withdraw(position)
         self.count_drained(self.undelivered.pop(position, b""), position)
 
     def pause(self, position: Position) -> None:
@@ -228,7 +238,7 @@ class VirtualNodes(LocalNodes):
             while waiting and len(running) < self.max_running:
                 position = waiting.popleft()
                 running.add(position)
-                self.turns.give(self.pids[position])
+                self.turns.give(position, self.pids[position])
             for report in self.await_reports(running):
                 running.discard(report.position)
                 self.due[report.position] = report.due
@@ -238,16 +248,28 @@ class VirtualNodes(LocalNodes):
 
     def await_reports(self, running: set[Position]) -> list[Report]:
         """Wait in real time until a node reports or dies, and stop a handler that hangs."""
-        # Checks are counted, and not seconds, which would include a suspension
-        checks_per_look = round(LOOK_EVERY / CHECK_EVERY)
-        for check in range(1, round(self.turn_timeout / CHECK_EVERY)):
-            reports = self.turns.read_reports(CHECK_EVERY)
-            self.stalls.tick()
-            if reports:
-                return reports
-            self.check_alive(running)
-            if running.intersection(self.self_crashed):
-                return []
-            if check % checks_per_look == 0:
-                self.trigger_watchdog(running)
-        raise TrialAbortedError(f"node {min(running)} does not answer")
+        timers: dict[Position, TurnTimer] = {}
+        while True:
+            # Checks are counted, and not seconds, which would include a suspension
+            for _ in range(round(TIME_TURNS_EVERY / CHECK_EVERY)):
+                reports = self.turns.read_reports(CHECK_EVERY)
+                self.stalls.tick()
+                if reports:
+                    return reports
+                self.check_alive(running)
+                if running.intersection(self.self_crashed):
+                    return []
+            if not timers:  # most turns have ended by now, and never pay for one
+                timers = {position: TurnTimer(self.pids[position]) for position in running}
+                continue
+            for position, timer in timers.items():
+                self.watch_turn(position, timer, len(running))
+
+    def watch_turn(self, position: Position, timer: TurnTimer, running: int) -> None:
+        """Trigger the watchdog of a node after each `LOOK_EVERY` of its own time."""
+        looks = timer.seconds // LOOK_EVERY
+        timer.advance(TIME_TURNS_EVERY, running)
+        if timer.seconds > self.turn_timeout:
+            raise TrialAbortedError(f"node {position} does not answer")
+        if timer.seconds // LOOK_EVERY > looks:
+            self.trigger_watchdog([position])

@@ -32,9 +32,10 @@ class Open(msgspec.Struct, tag=True):
 
 
 class Observe(msgspec.Struct, tag=True):
-    """Run a trial on the cluster that is open."""
+    """Run a trial on the cluster that is open, after a `warm_up` if some process is cold."""
 
     scenario: Scenario
+    warm_up: Scenario | None = None
 
 
 class ObserveLive(msgspec.Struct, tag=True):

@@ -73,7 +73,7 @@ class Record(NamedTuple):
 
     @property
     def work(self) -> int:
-        """Return how long (ns) the handler had run before it caused this record."""
+        """Return the ns from the beginning of the handler until this effect of it."""
         if self.what == SEND:
             return self.check - self.time
         if self.what in (ELECT, EPOCH):

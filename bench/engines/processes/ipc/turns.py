@@ -28,12 +28,17 @@ class Report(NamedTuple):
 
 
 class Turns:
-    """The channel of one cluster, which is made before the nodes are forked."""
+    """The channel of a cluster of n nodes, which is made before they are forked.
 
-    def __init__(self) -> None:
+    Attributes:
+        has_turn: a byte for each node, which the launcher sets and the node clears.
+    """
+
+    def __init__(self, n: int) -> None:
         # The nodes inherit this, so that a turn waits for one that is still starting
         signal.pthread_sigmask(signal.SIG_BLOCK, [YOUR_TURN])
         self.window = mmap.mmap(-1, WINDOW.size)
+        self.has_turn = mmap.mmap(-1, n)
         self.reader, self.writer = os.pipe()
         self.poll = select.poll()
         self.poll.register(self.reader, select.POLLIN)
@@ -48,7 +53,12 @@ class Turns:
         """Let the next turns cover the time from `start` until just before `end` (ns)."""
         WINDOW.pack_into(self.window, 0, start, end)
 
-    def give(self, pid: int) -> None:
+    def withdraw(self, position: Position) -> None:
+        """Take back any turn of a node that has died, which its next process must not use."""
+        self.has_turn[position] = False
+
+    def give(self, position: Position, pid: int) -> None:
+        self.has_turn[position] = True
         os.kill(pid, YOUR_TURN)
 
     def read_reports(self, timeout_s: float) -> list[Report]:
@@ -60,9 +70,13 @@ class Turns:
 
     # -- in a node ---------------------------------------------------------------------------------
 
-    def take(self) -> tuple[int, int]:
+    def take(self, position: Position) -> tuple[int, int]:
         """Wait for a turn, and return the start and the end of its window (ns)."""
         signal.sigwait([YOUR_TURN])
+        # On macOS, `sigwait` also returns when a paused process resumes (XNU's kern_sig.c)
+        while not self.has_turn[position]:
+            signal.sigwait([YOUR_TURN])
+        self.has_turn[position] = False
         return WINDOW.unpack_from(self.window)
 
     def report(self, report: Report) -> None:

@@ -127,7 +127,7 @@ class VirtualClock:
 
     def begin_turn(self) -> None:
         """Wait for a turn, and empty the inbox."""
-        start, self.window_end = self.turns.take()
+        start, self.window_end = self.turns.take(self.position)
         self.time = max(self.time, start)
         self.meter.restart()
         while self.poll.poll(0):

@@ -97,6 +97,7 @@ class EventLoop(Journal, ABC):
         "last_body": "the same encoded",
         "last_kind": "its kind",
         "max_hop": "the longest time (ns) that a message took to get here",
+        "max_send_wait": "the word of that name",
         "node": "the instance of the algorithm",
         "node_clock": "the wall clock, or a virtual one",
         "noticed": "new suspects of which the node is not notified yet, and whether by a timeout",
@@ -132,6 +133,7 @@ class EventLoop(Journal, ABC):
     depth: int
     deepest: int
     max_hop: int
+    max_send_wait: int
     shortest_timer: int
     last: Message | None
     pieces: dict[Position, bytearray]
@@ -490,10 +492,13 @@ class EventLoop(Journal, ABC):
     ) -> None:
         """Send a message: write the log record, the counters and the pipe, in that order.
 
-        Its handler ran from `now` until `done` (ns), which is the send time. Depth 0 marks detector
-        traffic.
+        Its handler ran from `now` until `done` (ns). It leaves only when the messages before it are
+        written. Depth 0 marks detector traffic.
         """
+        sent = self.clock()  # first, because a fault may hit the node while it reads the clock
         words = self.words
+        if sent - done > self.max_send_wait:
+            self.max_send_wait = words[shm.MAX_SEND_WAIT] = sent - done
         transport = self.transport
         down = self.down
         number, _ = self.key
@@ -512,7 +517,7 @@ class EventLoop(Journal, ABC):
             depth,
             number,
             port,
-            done,
+            sent,
         )
         frame += body + down
         at = self.log_next
@@ -542,7 +547,7 @@ class EventLoop(Journal, ABC):
             return
         frames = [frame] if whole + DUE_SIZE <= PIPE_BUF else pipe_frames.split_frame(frame)
         for _ in range(copies):
-            transport.put(peer, frames, done)
+            transport.put(peer, frames, sent)
 
     def log_copies(self, copies: int, peer: Position, kind: int, now: int) -> None:
         """Log that the message just sent is dropped (no copies) or duplicated."""

@@ -3,6 +3,7 @@
 `event_loop.py` handles the node's messages and timers, and `suspicions.py` its failure detector.
 """
 
+from contextlib import suppress
 from typing import assert_never
 
 import msgspec
@@ -108,6 +109,7 @@ class Worker(SuspectingLoop):
         self.depth = 0
         self.deepest = 0
         self.max_hop = 0
+        self.max_send_wait = 0
         self.last = None
         self.last_body = b""
         self.last_kind = 0
@@ -124,8 +126,7 @@ class Worker(SuspectingLoop):
         self.shortest_timer = FOREVER
         self.ready.clear()
         self.noticed.clear()
-        make_node = node_maker(self.scenario, self.scenario.steady)
-        self.node = make_node(self.position, incarnation)
+        self.replace_node()
 
         # Faults
         self.slow = 0.0
@@ -144,10 +145,18 @@ class Worker(SuspectingLoop):
             self.read_network()
         skip_usage(self.words, read_own_usage())
 
+    def replace_node(self) -> None:
+        """Create the instance of the algorithm for this trial and incarnation."""
+        with suppress(AttributeError):
+            del self.node  # first, or the peak RSS would hold two nodes
+        make_node = node_maker(self.scenario, self.scenario.steady)
+        self.node = make_node(self.position, self.incarnation)
+
     def restore_counters(self) -> None:
         """Restore the counters and the log position of this node's previous incarnation."""
         words = self.words
         self.max_hop = words[shm.MAX_HOP]
+        self.max_send_wait = words[shm.MAX_SEND_WAIT]
         self.deepest = words[shm.DEPTH]
         self.depth = words[shm.RECEIVED_DEPTH]
         words[shm.PENDING] = shm.NO_WORK

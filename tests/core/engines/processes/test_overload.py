@@ -5,8 +5,8 @@ from unittest.mock import Mock
 
 import pytest
 
+from bench._support.host.core_waits import CoreWaits
 from bench._support.host.stalls import MACHINE_OVERLOADED
-from bench._support.host.work_meter import CoreWaits
 from bench.engines.processes.control import overload
 from bench.engines.processes.control.nodes import ExternalKillError
 from bench.engines.processes.ipc import shared_memory as shm

@@ -1,8 +1,14 @@
 """On the virtual clock, a node's own work takes time, and nothing else does."""
 
+import os
+import signal
+from unittest.mock import Mock
+
 import pytest
 
+from bench._support.host.work_meter import can_measure_blocking
 from bench.engines.processes.control.window_length import choose_window
+from bench.engines.processes.ipc.turns import Turns
 from bench.engines.processes.launcher_client import LauncherClient
 from tests.helpers.virtual_trials import STEP_NS, plan, run_real, run_simulated
 from tests.user_algorithms.costly import WORK_S
@@ -38,6 +44,32 @@ def test_with_a_fixed_cost_a_trial_is_its_simulation(fixed, fault):
         assert real.downtime_s == pytest.approx(simulated.downtime_s, rel=0.001)
 
 
+@pytest.mark.parametrize("detector", ["heartbeat", "perfect"])
+def test_nodes_that_are_due_to_restart_together_return_in_one_instant(fixed, detector):
+    (scenario,) = plan("bully", faults="crash:all,for=500ms", detector=detector)
+    row, events = run_real(fixed, scenario)
+    first, *others = (it.time for it in events if it.what == "recover")
+    assert others == [first] * 4
+    assert row.downtime_s == pytest.approx(run_simulated(scenario)[0].downtime_s, rel=0.001)
+
+
+def test_a_signal_alone_gives_a_node_no_turn(monkeypatch):
+    """On macOS, a node that resumes after a pause seems to get one."""
+    monkeypatch.setattr(signal, "pthread_sigmask", Mock())
+    monkeypatch.setattr(os, "kill", Mock())
+    turns = Turns(2)
+
+    def wake_up(_signals):
+        if signal.sigwait.call_count == 3:
+            turns.give(1, pid=0)
+
+    monkeypatch.setattr(signal, "sigwait", Mock(side_effect=wake_up))
+    turns.give(0, pid=0)
+    turns.take(1)
+    turns.close()
+    assert signal.sigwait.call_count == 3
+
+
 def test_idle_time_is_skipped(fixed):
     (scenario,) = plan("ring", latency="1h", delta="2h")
     row, _ = run_real(fixed, scenario)
@@ -54,6 +86,8 @@ def test_a_slow_node_takes_virtual_time(fixed):
 
 @pytest.mark.parametrize("algorithm", [WORKING, SLEEPING])
 def test_cpu_time_and_sleep_count(measured, algorithm):
+    if algorithm == SLEEPING and not can_measure_blocking():
+        pytest.skip("this system counts only CPU time")
     (scenario,) = plan(algorithm)
     row, _ = run_real(measured, scenario)
     assert row.elect_s + row.agree_s > 0.02 + WORK_S / 2
