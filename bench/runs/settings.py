@@ -8,18 +8,17 @@ from typing import Any
 import msgspec
 
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
-from bench.engines.base.clock import Clock, explain_wall_clock
 from bench.engines.base.grid_properties import add_declared
 from bench.engines.base.interface import PageSection, Settings
 from bench.engines.base.options import Options
 from bench.engines.base.overlay import has_delays
 from bench.engines.base.validate_grid import check_start
 from bench.errors import BadInputError, reading
+from bench.runs.choose_clocks import choose_clocks, list_clock_notes
 from bench.runs.engine_registry import (
     check_distributable,
     check_local,
     get_engine,
-    has_clock,
 )
 from bench.runs.graph_checks import check_against_graphs
 from bench.runs.grids import ADAPT_DETECTOR, COMMON_OPTIONS, build_grids, join_grids
@@ -27,7 +26,6 @@ from bench.runs.link_timing import fit_to_links
 from bench.runs.parse_options import (
     is_algorithm,
     known_names,
-    parse_clock,
     parse_options,
     split_words,
 )
@@ -69,9 +67,9 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     check_known(options, "run has been given")
     forget_measurements()
     options = register_objects(options)
-    settings = share_properties(complete_options(options, profile))
-    check_against_graphs(settings, options)
-    check_typed_clock(settings, options)
+    asked = share_properties(complete_options(options, profile))
+    check_against_graphs(asked, options)
+    settings = choose_clocks(asked, options)
     if spread:
         # Report what can never work before what is merely not installed
         check_distributable(settings)
@@ -81,13 +79,18 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
         check_projectable(settings)
     Schedule(settings, {}).check_possible()
     if profile:
-        for note in list_profile_notes(profile, options, partial(can_run_fault, options, profile)):
-            print(f"election-bench: {note}", file=sys.stderr)
+        print_notes(list_profile_notes(profile, options, partial(can_run_fault, options, profile)))
+    print_notes(list_clock_notes(asked, options, profile))
     if "param" in options and not profile and settings.profile == "default":
         note_dropped_parameters(settings, options)
     if not HAS_FORK and "engine" not in options:
         print(f"election-bench: using the simulator, because {NEEDS_FORK}", file=sys.stderr)
     return settings
+
+
+def print_notes(notes: Iterable[str]) -> None:
+    for note in notes:
+        print(f"election-bench: {note}", file=sys.stderr)
 
 
 def can_run_fault(options: dict[str, Any], profile: str, fault: str) -> bool:
@@ -97,19 +100,6 @@ def can_run_fault(options: dict[str, Any], profile: str, fault: str) -> bool:
     except BadInputError:
         return False
     return True
-
-
-def check_typed_clock(settings: Settings, options: Mapping[str, Any]) -> None:
-    """Refuse `--clock virtual` where it cannot serve. A profile's gives way to the wall clock."""
-    if parse_clock(options.get("clock", Clock.WALL)) == Clock.WALL:
-        return
-    measured = [grid for grid in settings.grids if not get_engine(grid.engine).repeatable]
-    for grid in measured or settings.grids:
-        if not has_clock(grid.engine):
-            only = f"it is only for the engine processes, and not for {grid.engine}"
-            raise BadInputError(f"--clock virtual: {only}; leave it out")
-        if reason := explain_wall_clock(grid):
-            raise BadInputError(f"--clock virtual: {reason}")
 
 
 def note_dropped_parameters(settings: Settings, options: Mapping[str, Any]) -> None:

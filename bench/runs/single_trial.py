@@ -11,6 +11,7 @@ from bench._support.shell_commands import format_command
 from bench.engines.base.interface import Job, Settings
 from bench.engines.base.node_state_history import replay_states
 from bench.errors import BadInputError
+from bench.runs.choose_clocks import choose_clocks, list_clock_notes
 from bench.runs.engine_registry import get_engine
 from bench.runs.graph_checks import check_against_graphs
 from bench.runs.parse_options import OPTIONS, split_words
@@ -19,7 +20,7 @@ from bench.runs.plan.value_sweep import expand_options
 from bench.runs.profiles import read_profile
 from bench.runs.python_objects import register_objects
 from bench.runs.run_warnings import explain_horizon
-from bench.runs.settings import check_typed_clock, complete_options, make_settings, share_properties
+from bench.runs.settings import complete_options, make_settings, print_notes, share_properties
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import read_events, read_manifest, read_rows, stored_events
 from bench.runs.stored_settings import settings_of
@@ -103,9 +104,10 @@ def single_trial_settings(options: Mapping[str, Any], profile: str = "") -> Sett
     stored = read_profile(profile) if profile else {}
     flags = {**choose_cell(stored), "trials": "1", **options}
     settings = complete_options(flags, profile) if profile else make_settings(flags, "")
-    settings = share_properties(settings)
-    check_against_graphs(settings, options)
-    check_typed_clock(settings, options)
+    asked = share_properties(settings)
+    check_against_graphs(asked, options)
+    settings = choose_clocks(asked, options)
+    notes = list_clock_notes(asked, options, profile)
     options = stored | flags
     for option, value in options.items():
         if len(expand_options({option: value})) > 1:
@@ -126,6 +128,7 @@ def single_trial_settings(options: Mapping[str, Any], profile: str = "") -> Sett
         raise BadInputError("--ids: only one trial is shown; give one arrangement")
     if settings.also:
         raise BadInputError("--param: only one trial is shown; give each parameter one value")
+    print_notes(notes)
     return settings
 
 

@@ -12,6 +12,7 @@ from bench.engines.base.clock import Clock
 from bench.engines.base.interface import Settings
 from bench.errors import BadInputError, LoadError
 from bench.run_options import name_flag
+from bench.runs.choose_clocks import choose_clocks
 from bench.runs.grids import ADAPT_DETECTOR, join_grids
 from bench.runs.parse_options import (
     parse_assignments,
@@ -132,7 +133,9 @@ def is_started_by(settings: Settings, options: dict[str, Any], profile: str) -> 
     older = options | {ADAPT_DETECTOR: False}
     with suppress(BadInputError):
         for make, flags in product((apply_profile, complete_options), (options, older)):
-            if without_layout(make(flags, profile)) == settings:
+            asked = make(flags, profile)
+            # Before schema 10, all algorithms of a grid had the same clock
+            if settings in map(without_layout, (asked, choose_clocks(asked, flags))):
                 return True
     return False
 

@@ -5,7 +5,8 @@ from enum import StrEnum
 from bench.engines.base.interface import Settings
 from bench.engines.base.overlay import has_delays
 from bench.trial.network.latency import compute_mean_delay, is_model
-from bench.trial.scenario import is_program
+from bench.trial.resolve import is_users_code
+from bench.trial.scenario import find_algorithm, is_program
 
 
 class Clock(StrEnum):
@@ -27,3 +28,20 @@ def explain_wall_clock(grid: Settings) -> str | None:
     if not can_measure_work():
         return "this system does not report CPU time precisely enough; use --clock wall"
     return None
+
+
+def explain_real_time(algorithm: str) -> str | None:
+    """Return where an algorithm reads the real time, which the virtual clock skips, or None."""
+    if not is_users_code(algorithm) or is_program(algorithm):
+        return None
+    from bench.trial.guards.detect_nondeterminism import find_real_time  # most runs need none
+
+    use = find_real_time(find_algorithm(algorithm))
+    return use and f"its code reads the real time with {use.name} ({use.place})"
+
+
+def counts_only_cpu_time() -> bool:
+    """Return whether the virtual clock of this system misses sleep and I/O, as that of macOS."""
+    from bench._support.host.work_meter import can_measure_blocking
+
+    return not can_measure_blocking()

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from bench._support.host.info import count_cores
 from bench._support.host.node_capacity import check_limits
 from bench.engines.algorithm_engine import AlgorithmEngine
-from bench.engines.base.clock import Clock, explain_wall_clock
+from bench.engines.base.clock import Clock
 from bench.engines.base.interface import LiveTrial, Session, Settings
 from bench.engines.base.options import Options
 from bench.engines.processes.collect.build_execution import read_observation
@@ -69,9 +69,7 @@ class ProcessesEngine(AlgorithmEngine):
         grid = super().make_grid(options, plans, profile)
         for algorithm in grid.algorithms:
             check_message_types(algorithm)
-        if grid.clock == Clock.WALL or explain_wall_clock(grid):
-            return replace(grid, clock=Clock.WALL.value, check_clock=False)
-        return grid
+        return replace(grid, check_clock=False) if grid.clock == Clock.WALL else grid
 
     def check_sizes(self, sizes: Sequence[int]) -> None:
         with reading("--nodes"):
@@ -136,7 +134,7 @@ class ProcessesEngine(AlgorithmEngine):
             manifest = {"calibration": to_builtins(measured, str_keys=True)}
             scenario = self.make_only_scenario(grid, manifest)
             pool.run(scenario)  # a warm-up, as in a run
-            execution, events = read_observation(pool.observe(scenario), scenario)
+            execution, events = read_observation(pool.observe_warm(scenario), scenario)
             return self.describe(scenario, execution, events)
 
     @contextmanager

@@ -19,7 +19,7 @@ def limit_trials(grid: Settings, limits: Mapping[str, int]) -> Iterator[Settings
         return min(grid.trials, limits.get(canonical_name(name), grid.trials))
 
     for trials, names in groupby(grid.algorithms, count_trials):
-        yield replace(_keep_algorithms(grid, tuple(names)), trials=trials)
+        yield replace(keep_algorithms(grid, tuple(names)), trials=trials)
 
 
 def drop_repeated_cells(grids: Sequence[Settings]) -> list[Settings]:
@@ -44,18 +44,19 @@ def drop_repeated_cells(grids: Sequence[Settings]) -> list[Settings]:
             continue
         for (fault, names), nodes in sizes.items():
             if names:
-                part = _keep_algorithms(grid, names)
+                part = keep_algorithms(grid, names)
                 kept.append(replace(part, faults=(fault,), nodes=tuple(nodes)))
     return kept
 
 
 def _identify(grid: Settings, algorithm: str, n: int, fault: str) -> Hashable:
     """Return what is equal for the same cell of two grids."""
-    alone = _keep_algorithms(grid, (algorithm,))
+    alone = keep_algorithms(grid, (algorithm,))
     alone = replace(alone, also=(), project=False, brief=False, section="")
     return repr(replace(alone, nodes=(n,), faults=(fault,), trials=0))
 
 
-def _keep_algorithms(grid: Settings, names: tuple[str, ...]) -> Settings:
+def keep_algorithms(grid: Settings, names: tuple[str, ...]) -> Settings:
+    """Return a grid with only some of its algorithms."""
     parameters = {name: texts for name, texts in grid.parameters.items() if name in names}
     return replace(grid, algorithms=names, parameters=parameters)

@@ -2,6 +2,7 @@
 
 import pytest
 
+from bench._support.host.platforms import IS_LINUX
 from bench.errors import BadInputError
 from bench.runs.settings import choose_settings
 from bench.runs.stored_settings import check_resumed
@@ -9,11 +10,12 @@ from tests.helpers.needs import need
 from tests.tools.docs.pages import DOCS
 
 SMALL = {"algorithms": "bully", "nodes": "3", "faults": "none"}
+ON_LINUX = pytest.mark.skipif(not IS_LINUX, reason="real hosts need Linux")
 UNSUITED = [
     ({"latency": ""}, "add for example --latency"),
     ({"latency": "0ms"}, "add for example --latency"),
     ({"project": True}, "add for example --latency"),
-    ({"engine": "hosts"}, "only for the engine processes"),
+    pytest.param({"engine": "hosts"}, "only for the engine processes", marks=ON_LINUX),
     ({"engine": "simulate"}, "only for the engine processes"),
     ({"algorithms": f"bully,{DOCS}/programs/chang_roberts.js"}, "external program"),
 ]
@@ -36,17 +38,47 @@ def test_all_other_runs_keep_the_wall_clock(tmp_path):
 
 
 @pytest.mark.parametrize(("options", "reason"), UNSUITED)
-def test_only_a_typed_clock_is_refused(options, reason):
+def test_only_a_typed_clock_is_refused(options, reason, capsys):
     if "algorithms" in options:
         need("node")
-    assert choose(**options).clock == "wall"
+    assert choose(**options).grids[-1].clock == "wall"
+    lines = [line for line in capsys.readouterr().err.splitlines() if "on the wall clock" in line]
+    assert len(lines) == (options.get("engine") != "simulate")
     with pytest.raises(BadInputError, match=f"--clock virtual: .*{reason}"):
         choose(clock="virtual", **options)
 
 
-def test_a_coarse_cpu_clock_cannot_serve(monkeypatch):
+def test_a_coarse_cpu_clock_cannot_serve(monkeypatch, capsys):
     monkeypatch.setattr("bench._support.host.work_meter.can_measure_work", lambda: False)
     assert choose().clock == "wall"
+    assert "CPU time" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("counts_sleep", [True, False])
+def test_a_run_says_if_its_clock_counts_no_sleep(counts_sleep, monkeypatch, capsys):
+    monkeypatch.setattr("bench._support.host.work_meter.can_measure_blocking", lambda: counts_sleep)
+    assert choose().clock == "virtual"
+    assert choose(clock="wall").clock == "wall"
+    assert capsys.readouterr().err.count("sleep or I/O") == (not counts_sleep)
+
+
+@pytest.mark.filterwarnings("ignore::bench.errors.UnrepeatableWarning")
+@pytest.mark.parametrize(
+    ("name", "clock"), [("ReadsRealTime", "wall"), ("ReadsRealTimeById", "wall"), ("ReadsCpuTime", "virtual")]
+)
+def test_only_an_algorithm_that_reads_the_real_time_loses_the_virtual_clock(name, clock, capsys):
+    own = f"tests.user_algorithms.clock_reading:{name}"
+    options = SMALL | {"algorithms": f"bully,{own},ring"}
+    settings = choose(**options)
+    clocks = {name: grid.clock for grid in settings.grids for name in grid.algorithms}
+    assert clocks == {"bully": "virtual", own: clock, "ring": "virtual"}
+    assert capsys.readouterr().err.count("clock_reading.py, line") == (clock == "wall")
+    check_resumed(settings, options, "default")
+
+    typed = choose(**options, clock="virtual")
+    assert {grid.clock for grid in typed.grids} == {"virtual"}
+    assert capsys.readouterr().err.count("warning") == (clock == "wall")
+    check_resumed(typed, options, "default")  # as a run of 0.9.0 has it
 
 
 def test_an_unknown_clock_is_refused():

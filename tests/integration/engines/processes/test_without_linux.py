@@ -87,6 +87,32 @@ def test_every_fault_of_the_default_profile_is_injected(tmp_path: Path) -> None:
         assert int(row["sent"]) + int(row["duplicated"]) == ended, row
 
 
+def test_the_kernel_tells_neither_a_sleep_nor_the_wait_for_a_core() -> None:
+    script = "from bench._support.host.work_meter import *; print(can_measure_blocking(), WorkMeter().statistics)"
+    assert run("-c", script) == "False None\n"
+
+
+def test_the_virtual_clock_counts_only_cpu_time_and_says_so(tmp_path: Path) -> None:
+    names = ",".join(f"tests.user_algorithms.costly:{name}" for name in ("Working", "Sleeping"))
+    words = f"run --profile default -a {names} -n 3 -f none -t 1 --no-report"
+    said = run("-m", "bench", *words.split(), "-o", str(tmp_path))
+    assert said.count("sleep or I/O") == 1
+    rows = list(csv.DictReader((tmp_path / "trials.csv").read_text().splitlines()))
+    assert {row["option_clock"] for row in rows} == {"virtual"}
+    latencies = {row["algorithm"].rpartition(":")[2]: float(row["elect_s"]) for row in rows}
+    assert latencies["Working"] > 1.5 * latencies["Sleeping"]
+
+
+def test_a_node_that_resumes_takes_no_turn_out_of_order() -> None:
+    script = """
+from tests.helpers.virtual_trials import STEP_NS, plan, run_real, run_simulated
+with LauncherClient(("raft",), fixed_cost_ns=STEP_NS) as pool:
+    for scenario in plan("raft", faults="pause:leader,for=710ms", trials=5):
+        print(run_real(pool, scenario)[0].messages == run_simulated(scenario)[0].messages)
+"""
+    assert run("-c", POOL + script).count("True") == 5
+
+
 @pytest.mark.parametrize("victim", ["harness", "launcher"])
 def test_no_node_outlives_a_sigkill_even_if_it_is_paused(victim: str) -> None:
     script = """
