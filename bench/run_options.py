@@ -265,7 +265,8 @@ RUN_OPTIONS = {
         default="wall",
         engines=Engines.PROCESSES,
         is_ignored_elsewhere=True,  # in a profile; see `check_typed_clock`
-        equal_among=("engine", "option_latency"),  # bare pipes have only the wall clock
+        # Bare pipes have only the wall clock, and so has an algorithm that reads the real time
+        equal_among=("engine", "option_latency", "algorithm"),
         is_loose=True,
         is_categorical=True,
     ),

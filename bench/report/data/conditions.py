@@ -13,7 +13,7 @@ import numpy as np
 import pandas as pd
 
 from bench.report.data.condition_keys import NO_DELAY, ConditionKey, Options
-from bench.report.data.grouping import mark_measured
+from bench.report.data.grouping import mark_both_clocks, mark_measured
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS, fault_label, fault_title
 from bench.trial.row import NEW_RULES_SCHEMA
@@ -60,9 +60,11 @@ class Conditions:
     name: str = ""  # the value of column `fault`
     options: Options = field(default=(), compare=False)  # the values behind its `conditions`
     detector: str = field(default="", compare=False)  # as `--detector` gave it
+    clock: str = field(default="", compare=False)  # if it stands beside conditions on the other
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "name", self.name or self._join(self.delayed_fault or self.fault))
+        fault = self.delayed_fault or self.fault
+        object.__setattr__(self, "name", self.name or self._join(fault, self.conditions))
 
     @property
     def spec(self) -> FaultSpec:
@@ -107,8 +109,16 @@ class Conditions:
 
     # -- in words --------------------------------------------------------------------------------
 
-    def _join(self, fault: str) -> str:
-        words = [fault, *self.conditions]
+    @property
+    def phrases(self) -> tuple[str, ...]:
+        """Return its `conditions` for readers, with the wall clock that a name leaves out."""
+        if not self.clock:
+            return self.conditions
+        in_name = describe_within_run("clock", self.clock)
+        return (*(it for it in self.conditions if it != in_name), f"{self.clock} clock")
+
+    def _join(self, fault: str, conditions: Iterable[str]) -> str:
+        words = [fault, *conditions]
         if self.beats:
             words.append("heartbeats")
         return " · ".join(words)
@@ -116,12 +126,12 @@ class Conditions:
     @property
     def label(self) -> str:
         """Return the name for readers."""
-        return self._join(fault_label(self.delayed_fault or self.fault))
+        return self._join(fault_label(self.delayed_fault or self.fault), self.phrases)
 
     @property
     def title(self) -> str:
         """Return the label in words, for sentences."""
-        words = [fault_title(self.fault), *self.conditions]
+        words = [fault_title(self.fault), *self.phrases]
         if self.beats:
             words.append("with heartbeats")
         return ", ".join(words)
@@ -133,7 +143,7 @@ class Conditions:
         if self.stage is Stage.FIRST_ELECTION or not self.beats or self.initiators != "all":
             words.append(self.describe_initiators())
         stated = (ONE_INITIATOR, f"initiators {self.initiators}")
-        words += [HEADING_WORDS.get(it, it) for it in self.conditions if it not in stated]
+        words += [HEADING_WORDS.get(it, it) for it in self.phrases if it not in stated]
         return ", ".join([*words, *self.remarks])
 
     @property
@@ -235,6 +245,18 @@ def _make_conditions(
         options=key.options,
         detector=own["option_detector"].iloc[0],
     )
+
+
+def add_clocks(trials: pd.DataFrame, named: NamedConditions) -> NamedConditions:
+    """Give conditions their clock, where a section of the page has both.
+
+    If algorithms under the same conditions differ in it, their labels name the clock instead.
+    """
+    needs_name = mark_both_clocks(trials, trials["section"])
+    labelled = trials.loc[mark_both_clocks(trials, trials["fault"]), "algorithm"]
+    own = trials[needs_name & ~trials["algorithm"].isin(labelled)]
+    clocks = dict(zip(own["fault"], own["option_clock"], strict=True))
+    return {name: replace(it, clock=clocks.get(name, "")) for name, it in named.items()}
 
 
 def separate_link_delay(trials: pd.DataFrame, named: NamedConditions) -> NamedConditions:

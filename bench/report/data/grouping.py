@@ -105,6 +105,7 @@ class Variant:
     parameters: str = field(default="", compare=False)
     # Those that all its variants in the run have, so that a label needs none of them
     shared: str = field(default="", compare=False)
+    clock: str = field(default="", compare=False)  # if other algorithms of the run have the other
 
     @property
     def built_in(self) -> type[Node] | None:
@@ -142,8 +143,10 @@ class Variant:
         if named := self.named:
             others = split_parameters(self.settings)
             others.pop(named.parameter, None)
-            return f"{named.label} [{join_parameters(others)}]" if others else named.label
-        return self._join(self.own_label or algorithm_label(self.algorithm))
+            label = f"{named.label} [{join_parameters(others)}]" if others else named.label
+        else:
+            label = self._join(self.own_label or algorithm_label(self.algorithm))
+        return f"{label} ({self.clock} clock)" if self.clock else label
 
 
 @dataclass(frozen=True)
@@ -179,6 +182,12 @@ def mark_measured(trials: pd.DataFrame) -> "pd.Series[bool]":
 def mark_virtual(trials: pd.DataFrame) -> "pd.Series[bool]":
     """Mark the trials of real processes on the virtual clock."""
     return trials["option_clock"] == Clock.VIRTUAL
+
+
+def mark_both_clocks(trials: pd.DataFrame, groups: Any) -> "pd.Series[bool]":
+    """Mark the trials that have a clock, and whose group also has trials on the other."""
+    clocks = trials["option_clock"].mask(trials["option_clock"] == "")
+    return clocks.notna() & (clocks.groupby(groups).transform("nunique") > 1)
 
 
 def depends_on_load(trials: pd.DataFrame) -> bool:

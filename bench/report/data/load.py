@@ -15,7 +15,12 @@ from bench.report.data.classification import (
 )
 from bench.report.data.condition_columns import add_conditions, choose_sections
 from bench.report.data.condition_keys import key_within_run
-from bench.report.data.conditions import describe_within_run, name_keys, separate_link_delay
+from bench.report.data.conditions import (
+    add_clocks,
+    describe_within_run,
+    name_keys,
+    separate_link_delay,
+)
 from bench.report.data.corrected_trials import clear_outdated_columns
 from bench.report.data.frames import Frames, check_memory, make_frames, stream_frames
 from bench.report.data.grouping import (
@@ -85,7 +90,7 @@ def load_results(
     delay = find_link_delay(trials)
     keys = key_within_run(trials, delay)
     trials["fault"], named = name_keys(trials, keys, describe_within_run)
-    named = separate_link_delay(trials, named)
+    named = add_clocks(trials, separate_link_delay(trials, named))
     clear_outdated_columns(trials, manifest)
     trials["finished"] = may_average(trials)
     trials["awaits_fault_end"] = _mark_awaited_faults(trials)

@@ -32,6 +32,7 @@ from bench.report.data.grouping import (
     CellKey,
     Values,
     Variant,
+    mark_both_clocks,
     mark_delayed,
     mark_every_cut,
     name_variants,
@@ -360,6 +361,9 @@ class Results:
         parts["own_label"] = [labels.get(name, "") for name in names]
         parts["parameters"] = trials["parameters"]
         parts["shared"] = names.map(settings.groupby(names).agg(_join_shared)).astype("str")
+        mixed = trials[mark_both_clocks(trials, trials["fault"])]
+        clocks = dict(zip(mixed["algorithm"], mixed["option_clock"], strict=True))
+        parts["clock"] = [clocks.get(name, "") for name in names]
         names, variants = name_variants(parts)
         older = self.before and self.before.named_like(trials, names, variants)
         trials = trials.assign(algorithm=names)
@@ -387,7 +391,10 @@ class Results:
 
     def _select_aside(self, section: PageSection) -> "Results":
         is_main = self.trials.index.isin(self.main.trials.index)
-        return self._derive(trials=self.trials[(self.trials["section"] == section) & ~is_main])
+        trials = self.trials[(self.trials["section"] == section) & ~is_main]
+        # All of them are simulated, or have the wall clock
+        variants = {name: replace(it, clock="") for name, it in self.variants.items()}
+        return self._derive(trials=trials, variants=variants)
 
     @cached_property
     def plotted(self) -> "Results":

@@ -194,7 +194,7 @@ def _group_by_bar(cuts: Results, trials: pd.DataFrame) -> Iterator[tuple[str, pd
     def list_words(fault: str) -> tuple[str, ...]:
         own = cuts.conditions(fault)
         parts = own.spec.with_cut(EVERY).replace(f"cut:{EVERY},", "").split("+")
-        return (*parts, *own.conditions)
+        return (*parts, *own.phrases)
 
     # The variants of an algorithm stand together, the plainest first
     bases = [cuts.variant(name).algorithm for name in cuts.algorithms]

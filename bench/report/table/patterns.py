@@ -159,7 +159,7 @@ def _name_pattern(section: Section) -> str:
     is_one_group = fault.is_final and len(fault.parts) == 1 and 1 < fault.largest_group < section.n
     if is_one_group and fault.unseats_leader and section.lacks_majority:
         words = f"{spell_number(int(fault.largest_group))} of {spell_number(section.n)} crash"
-        return ", ".join([words, *section.conditions.conditions, *section.conditions.remarks])
+        return ", ".join([words, *section.conditions.phrases, *section.conditions.remarks])
     return title
 
 

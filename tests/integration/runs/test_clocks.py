@@ -57,6 +57,34 @@ def test_a_merge_keeps_the_clocks_apart(virtual, wall):
     }
 
 
+def test_each_column_names_its_clock(virtual, wall):
+    merged = api.read(virtual.folder, wall.folder).textbook
+    assert [it.heading.rpartition(", ")[2] for it in merged.list_conditions()] == ["wall clock", "virtual clock"]
+    assert merged.variant("ring").label == "Ring"
+    assert "clock" not in virtual.textbook.list_conditions()[0].heading
+
+
+@pytest.mark.filterwarnings("ignore::bench.errors.UnrepeatableWarning")
+def test_an_algorithm_on_the_wall_clock_stands_beside_the_others_and_each_names_its_own(tmp_path):
+    own = "tests.user_algorithms.clock_reading:ReadsRealTime"
+    succeed(*f"run --profile default -a {own},ring -n 3 -f none -t 1 --no-report".split(), "-o", str(tmp_path / "run"))
+    run = api.read(tmp_path / "run")
+    assert set(run.trials["fault"]) == {"none"}
+    labels = {run.textbook.variant(name).label for name in run.textbook.algorithms}
+    assert labels == {"ReadsRealTime (wall clock)", "Ring (virtual clock)"}
+
+
+def test_a_killed_launcher_is_named_as_the_reason():
+    (scenario,) = plan("ring")
+    with LauncherClient(("ring",)) as launcher:
+        launcher.run(scenario)
+        os.kill(launcher.launcher, signal.SIGSTOP)
+        launcher.begin(scenario)
+        os.kill(launcher.launcher, signal.SIGKILL)
+        with pytest.raises(HarnessError, match=r"launcher .* killed or crashed$"):
+            launcher.finish()
+
+
 def test_a_merge_has_the_load_of_its_run_on_the_wall_clock(virtual, wall, tmp_path):
     for run, load in ((virtual, 1.9), (wall, 0.1)):
         path = shutil.copytree(run.folder, tmp_path / run.folder.name) / "manifest.json"
