@@ -5,6 +5,7 @@ from functools import cache
 from typing import Any
 
 from algorithms import ALGORITHMS
+from bench.engines.base.clock import Clock
 from bench.engines.base.grid_scenario import choose_seed
 from bench.engines.base.interface import Settings
 from bench.runs.code_version import list_stored_files
@@ -24,7 +25,7 @@ READ_COLUMNS = (
     *("stop", "wall_s", "requests", "no_quorum", "leader_changes", "failover_s"),
     *("detector_messages", "n", "verdict", "within_model", "option_initiators"),
     *("overlay", "disconnected", "delta_s", "in_flight", "messages", "timeouts"),
-    *("error", "log_lost", "seed"),
+    *("error", "log_lost", "seed", "option_clock"),
 )
 # Before schema 9. The guards also counted messages to crashed nodes, so `in_flight` may be lower
 OLD_GUARDS = {"in_flight": 10_000, "messages": 30_000, "timeouts": 100_000}
@@ -72,6 +73,7 @@ class TrialReader:
             n=cells["n"],
             link_delay=cells["link_delay"] or "",
             has_nodes=cells["wall_s"] is not None and not is_real,
+            is_virtual=cells["option_clock"] == Clock.VIRTUAL,
             is_real=is_real,
             has_requests=cells["requests"] is not None,
             has_detector=names_detector and not has_own_heartbeats,

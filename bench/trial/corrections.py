@@ -38,6 +38,7 @@ class StoredTrial(NamedTuple):
     n: int = 0
     link_delay: str = ""
     has_nodes: bool = False  # whether an algorithm ran on real processes
+    is_virtual: bool = False  # whether those had the virtual clock
     is_real: bool = False  # a real system or a recipe
     has_requests: bool = False  # as only a recipe has
     has_detector: bool = False  # whether the suite's heartbeats ran
@@ -281,6 +282,22 @@ CORRECTIONS = (
         "the detector's messages no longer prolong a trial of real processes",
         lambda it: it.has_nodes and it.has_detector,
         columns=("quiet_s", "observed_s", "availability", "max_hop_s"),
+    ),
+    Correction(
+        10,
+        "the virtual clock now charges each node for its own work, and restarts nodes together",
+        lambda it: it.is_virtual,
+    ),
+    Correction(
+        10,
+        "the link delay of each copy of a broadcast now begins when that copy is written",
+        lambda it: it.has_nodes and (bool(it.link_delay) or "delay" in it.spec.names),
+    ),
+    Correction(
+        10,
+        "a hop of real processes no longer includes the wait for the copies before it",
+        lambda it: it.has_nodes,
+        columns=("max_hop_s",),
     ),
 )
 

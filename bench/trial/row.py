@@ -18,6 +18,8 @@ Schema history
        cut_outcome and cut_shape
     8  further rules of `corrections.py`, mostly for link faults; failover_s under those
     9  option_clock, guard and counted_s; times of real processes may be those of the virtual clock
+   10  each copy of a broadcast has its own send time; the virtual clock counts helper threads and
+       child processes by their CPU time
 """
 
 from typing import Any
@@ -31,7 +33,7 @@ from bench.trial.execution_record import (
 )
 from bench.trial.limits import BEYOND_LIMIT
 
-SCHEMA = 9
+SCHEMA = 10
 NEW_RULES_SCHEMA = 6  # what is older ran under `Scenario.old_rules`
 # Prefixes of the error of a trial that the machine disturbed
 CLOCK_SET = "the clock of this machine was set"

@@ -9,10 +9,11 @@ from bench.runs.single_trial import rerun_trial
 from bench.runs.storage.reader import read_rows
 from bench.trial.loader.checksums import hash_sources
 from tests import ROOT
+from tests.helpers.stored_runs import STORED
 
 BULLY_EDITED = 6  # the stored runs of all earlier schemas have another bully.py
 RUNS = [
-    *sorted((ROOT / "tests").rglob("schema-[0-9]")),
+    *STORED,
     ROOT / "results/reference",
     ROOT / "tests/stored_runs/classics",
 ]

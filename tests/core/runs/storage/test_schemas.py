@@ -17,7 +17,7 @@ violations outside_model"""  # what version 0.1 said of a cell
 
 
 def test_a_run_of_an_earlier_version_opens_whole(old_run):
-    assert read_manifest(old_run)["schema"] == int(old_run.name[-1])
+    assert read_manifest(old_run)["schema"] == int(old_run.name.removeprefix("schema-"))
     rows = read_rows(old_run)
     assert [(row.trial, row.verdict, row.ids.count(",")) for row in rows] == [
         (trial, "elected", 2) for trial in range(8)

@@ -32,7 +32,7 @@ DAMAGE: dict[str, tuple[str, Callable[[bytes], bytes], str]] = {
     "half a line": ("trials.csv", lambda data: data[:-30], ""),
     "a count that is a word": ("kinds.csv", replace_cells("count", "many"), "line 2: count is 'many', not a whole"),
     "no manifest": ("manifest.json", lambda data: data[:90], "cannot read "),
-    "a later schema": ("manifest.json", lambda data: re.sub(rb'"schema": \d', b'"schema": 99', data), "has schema 99"),
+    "a later schema": ("manifest.json", lambda data: re.sub(rb'"schema": \d+', b'"schema": 99', data), "has schema 99"),
     "events": ("events/0.jsonl.gz", lambda data: data[:50], ""),
 }
 DAMAGE["another encoding"] = (
