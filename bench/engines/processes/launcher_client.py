@@ -28,7 +28,7 @@ from bench.trial.scenario import Scenario
 
 # Larger fault-free rings get pipes only between neighbours
 MAX_FULL_MESH = 1024
-LAUNCHER_ENDED = "the launcher of the node processes was killed or crashed"
+LAUNCHER_ENDED = "the launcher of the node processes ended: it was killed or crashed"
 
 
 def stays_on_ring(scenario: Scenario) -> bool:

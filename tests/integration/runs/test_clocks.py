@@ -74,17 +74,6 @@ def test_an_algorithm_on_the_wall_clock_stands_beside_the_others_and_each_names_
     assert labels == {"ReadsRealTime (wall clock)", "Ring (virtual clock)"}
 
 
-def test_a_killed_launcher_is_named_as_the_reason():
-    (scenario,) = plan("ring")
-    with LauncherClient(("ring",)) as launcher:
-        launcher.run(scenario)
-        os.kill(launcher.launcher, signal.SIGSTOP)
-        launcher.begin(scenario)
-        os.kill(launcher.launcher, signal.SIGKILL)
-        with pytest.raises(HarnessError, match=r"launcher .* killed or crashed$"):
-            launcher.finish()
-
-
 def test_a_merge_has_the_load_of_its_run_on_the_wall_clock(virtual, wall, tmp_path):
     for run, load in ((virtual, 1.9), (wall, 0.1)):
         path = shutil.copytree(run.folder, tmp_path / run.folder.name) / "manifest.json"

@@ -224,6 +224,11 @@ class LocalNodes(Nodes):
 
     def restart(self, position: Position) -> None:
         self.dead_inboxes.unregister(self.inboxes[position])
+        # The launcher may read these words before the new process has had a turn
+        words = self.memory.words_of(position)
+        words[shm.PENDING] = shm.NO_WORK
+        words[shm.LEADER_ID] = 0
+        words[shm.SUSPECTS] = 0
         self.fork(position)
         for frame in self.in_transit.pop(position, ()):
             if self.is_in_transit(frame):

@@ -159,9 +159,6 @@ class Worker(SuspectingLoop):
         self.max_send_wait = words[shm.MAX_SEND_WAIT]
         self.deepest = words[shm.DEPTH]
         self.depth = words[shm.RECEIVED_DEPTH]
-        words[shm.PENDING] = shm.NO_WORK
-        words[shm.LEADER_ID] = 0
-        words[shm.SUSPECTS] = 0
         for record in records.read_records(self.memory.read_log(self.position)):
             self.log_next += RECORD_SIZE
             if record.what == SEND:

@@ -61,11 +61,19 @@ def test_a_launcher_whose_parent_hangs_up_ends_without_a_word(capfd: pytest.Capt
     assert capfd.readouterr().err == ""
 
 
+def test_a_launcher_that_is_killed_before_its_answer_gives_a_reason() -> None:
+    with LauncherClient(("raft",)) as engine:
+        engine.open(4)
+        os.kill(engine.launcher, signal.SIGKILL)
+        with pytest.raises(HarnessError, match=r"launcher of the node processes ended: \w"):
+            engine.receive()
+
+
 def test_an_engine_whose_launcher_is_killed_says_so() -> None:
     with LauncherClient(("ring",)) as engine:
         pids = engine.open(4).pids
         os.kill(engine.launcher, signal.SIGKILL)
-        with pytest.raises(HarnessError, match="launcher of the node processes ended"):
+        with pytest.raises(HarnessError, match=r"launcher of the node processes ended: \w"):
             engine.open(4)
     wait_until(lambda: not any(map(psutil.pid_exists, pids)), "the nodes to exit")
 
