@@ -50,6 +50,9 @@ study-coverage: setup # how often one run's intervals cover the other runs' medi
 study-virtual-clock: setup # the virtual clock beside the simulator, up to 256 nodes and under load; needs an idle machine
 	$(BIN)/python -m tests.tools.studies.virtual_clock $(ARGS)
 
+study-real-work: setup # the virtual clock beside the wall clock, for handlers that hash, sleep or do I/O; needs an idle machine
+	$(BIN)/python -m tests.tools.studies.real_work $(ARGS)
+
 study-link-delay: setup # the times of make bench beside trials that run alone, and beside simulation; needs an idle machine
 	$(BIN)/python -m tests.tools.studies.link_delay $(ARGS)
 
