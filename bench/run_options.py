@@ -257,9 +257,9 @@ RUN_OPTIONS = {
         Role.CONDITION,
         Flag(
             "--clock",
-            "wall (real time), or virtual: as if each node had its own machine.",
+            "How real processes are timed: wall (real time), or virtual (as if each node had its "
+            "own machine; needs --latency). --profile default has virtual.",
             metavar="CLOCK",
-            shows_default=False,
         ),
         Value("parse_clock", str, '"virtual"'),
         default="wall",

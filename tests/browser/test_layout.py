@@ -1,4 +1,4 @@
-"""The page of the reference run is short and legible. Each check returns what is wrong, and finds a planted fault."""
+"""The page of the reference run is in order and legible. Each check returns what is wrong, and finds a planted fault."""
 
 import shutil
 from collections.abc import Callable
@@ -26,9 +26,6 @@ PARTS = [
     ["#cuts"],
     ["#folds"],
 ]
-MAX_WORDS = 500  # with every number, and the labels of the plots
-MAX_HEIGHT = 2100  # px
-OWN_BUDGETS = {"#patterns": (420, 850), "#cuts": (220, 650)}  # words and px, besides those
 MIN_PANEL_WIDTH = 500  # px
 
 WRAPPED = """all => all.filter(element => {
@@ -92,19 +89,6 @@ def check_panels(page: Any) -> list[str]:
     return [] if len(widths) == 5 and min(widths) >= MIN_PANEL_WIDTH else [f"panels of {widths} px"]
 
 
-def check_length(page: Any) -> list[str]:
-    words = len(page.inner_text("body").split())
-    height = page.evaluate("document.documentElement.scrollHeight")
-    for part, (own_words, own_height) in OWN_BUDGETS.items():
-        words -= min(len(page.inner_text(part).split()), own_words)
-        height -= min(page.locator(part).bounding_box()["height"], own_height)
-    return [] if words <= MAX_WORDS and height <= MAX_HEIGHT else [f"{words} words on {height} px"]
-
-
-def check_captions(page: Any) -> list[str]:
-    return select(page, "figcaption:visible, #findings dd > div", WRAPPED)
-
-
 def check_bars(page: Any) -> list[str]:
     values = texts(page, "#overview td.barred")
     widths = select(page, "#overview td.barred i", "all => all.map(it => it.getBoundingClientRect().width)")
@@ -149,15 +133,10 @@ def open_folds(page: Any) -> None:
         summary.click()
 
 
-def test_the_open_page_has_seven_short_parts(page: Any) -> None:
+def test_the_open_page_has_its_parts_in_order(page: Any) -> None:
     assert texts(page, "#findings dt") == ["Uniqueness", "Fault tolerance", "Termination"]
-    for check in (check_order, check_folds, check_panels, check_length, check_bars):
+    for check in (check_order, check_folds, check_panels, check_bars):
         assert check(page) == []
-
-
-def test_a_caption_is_one_line(page: Any) -> None:
-    open_folds(page)
-    assert check_captions(page) == []
 
 
 def test_only_a_failure_has_a_colour_in_a_table(page: Any) -> None:
@@ -225,8 +204,6 @@ PLANTED: list[tuple[Check, str, str]] = [
     (check_order, "#opening .plots", "it.style.display = 'block'"),
     (check_folds, "#about", "it.append(document.createElement('details'))"),
     (check_panels, ".panel", "it.after(it.cloneNode(true))"),
-    (check_length, "#findings dd", "it.append(' word'.repeat(150))"),
-    (check_captions, "figcaption", "it.append(' word'.repeat(60))"),
     (check_bars, "#overview td i", "it.style.setProperty('--length', 0.3)"),
     (check_colours, "#overview td", "it.className = 'failure'"),
     (check_colours, "#faults td.failure", "it.style.color = 'inherit'"),

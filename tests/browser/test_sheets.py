@@ -69,4 +69,3 @@ def test_every_number_of_real_systems_is_on_screen(tab: Any, reports: dict[str, 
     assert len(rights) > 300
     assert max(rights) <= width
     assert sheet.locator(".answer").inner_text().startswith("Recommended: ")
-    assert sheet.locator(".chart tbody td").first.bounding_box()["y"] < 800

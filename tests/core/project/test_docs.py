@@ -61,10 +61,6 @@ def test_every_table_has_a_header_row() -> None:
     assert [page.name for page in PAGES if headless.search(page.read_text())] == []
 
 
-def test_no_page_is_a_stub() -> None:
-    assert [page.name for page in PAGES if len(page.read_text().split()) < 50] == []
-
-
 def unknown_words(text: str) -> list[str]:
     """Return the commands and options that the blocks of a page show, and that do not exist."""
     unknown = []

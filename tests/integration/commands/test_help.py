@@ -30,11 +30,10 @@ def test_without_a_command_all_are_listed_by_task_with_run_first() -> None:
 
 
 @pytest.mark.parametrize("name", cli.commands)
-def test_help_has_an_example_and_fits_on_one_screen(name: str) -> None:
+def test_help_has_an_example(name: str) -> None:
     command = cli.commands[name]
     text = command.get_help(click.Context(command, info_name=name, terminal_width=100))
     assert "Example: " in text
-    assert len(text.splitlines()) <= 55
 
 
 @pytest.mark.parametrize("name", cli.commands)

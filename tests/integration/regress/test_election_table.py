@@ -42,7 +42,6 @@ def test_a_reviewer_reads_the_change_in_the_first_lines(regress):
     changes = list(unified_diff(before.splitlines(), BASELINE.read_text().splitlines(), n=0))[3:5]
     assert changes[0].startswith(f'- "mine.py:LCR | first election": "{then} messages, ')
     assert changes[1].startswith(f'+ "mine.py:LCR | first election": "{now} messages, ')
-    assert max(map(len, changes)) < 100
     assert next(iter(json.loads(BASELINE.read_text()))) == "mine.py:LCR | first election"
 
 

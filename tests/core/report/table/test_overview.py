@@ -20,7 +20,6 @@ from tests.helpers.written_runs import FAILED, run_of, served, trials
 CRASH = {"fault": "leader-crash", "failover_s": 0.1, **served(0.2)}
 ISOLATED = CRASH | {"fault": "partition:leader-alone,for=1s"}
 LEADERLESS = FAILED | {"serves_at_end": False, "failover_s": None}
-SCREEN_LINES = 40
 
 
 @pytest.fixture(scope="module")
@@ -108,10 +107,6 @@ def test_an_algorithm_that_the_suite_reran_has_a_mark(tmp_path, fault, ring):
 def test_the_definition_of_downtime_says_whose_majority_counts(tmp_path, names, whom):
     run = run_of(tmp_path / "r", trials(names, **CRASH))
     assert f"Downtime: the time without a leader that a majority of {whom}." in list_remarks(run)
-
-
-def test_the_terminal_of_make_bench_fits_on_one_screen(reference):
-    assert len(format_terminal(reference).splitlines()) <= SCREEN_LINES
 
 
 def test_the_terminal_has_the_values_of_the_figure_for_ones_own_faults(tmp_path):

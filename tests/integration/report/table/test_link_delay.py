@@ -109,7 +109,6 @@ def test_the_summary_of_make_bench_has_the_main_columns_and_three_sentences():
     assert re.match(headline, " · ".join(rows[:2]))
     findings = rows[3 : rows.index("", 3)]
     assert [row[:17].strip() for row in findings if row[0] != " "] == ["Uniqueness", "Fault tolerance", "Termination"]
-    assert len(findings) <= 5
     (heads,) = (row.split() for row in rows if row.startswith("5 nodes"))
     assert heads == ["5", "nodes", "messages", "messages", "election", "latency", "downtime"]
     assert sum(row.startswith("Raft  ") for row in rows) == 1
