@@ -157,6 +157,14 @@ def engine() -> Iterator[LauncherClient]:
         yield processes
 
 
+@pytest.fixture(scope="session")
+def small_bench(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A small, seeded run like that of `make bench`. Copy it before you write to it."""
+    from tests.helpers.small_bench import write_small_bench
+
+    return write_small_bench(tmp_path_factory.mktemp("small_bench") / "run")
+
+
 @pytest.fixture
 def few_figures(monkeypatch: pytest.MonkeyPatch) -> None:
     """Draw only one figure in reports, for tests that read the text: the others take most of the time."""

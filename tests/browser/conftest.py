@@ -55,20 +55,22 @@ def tab(browser: Any) -> Iterator[Any]:
 
 
 class Reports(dict[str, Path]):
-    """The pages of the stored runs by name, each built when a test first needs it.
+    """The pages of `small_bench` and of the stored runs by name, each built when a test first needs it.
 
     They lack the figures of simulated trials, which are folded away, and would double the time to build and load a page.
     """
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, small_bench: Path) -> None:
         self.folder = folder
+        self.small_bench = small_bench
 
     def __missing__(self, run: str) -> Path:
         from bench.report.html_report import build_report
         from bench.report.plots.figure_spec import FigureFamily, Place
         from bench.report.plots.page import FIGURES
 
-        copy = Path(shutil.copytree(ROOT / "results" / run, self.folder / run))
+        source = self.small_bench if run == "small_bench" else ROOT / "results" / run
+        copy = Path(shutil.copytree(source, self.folder / run))
         kept = [it for it in FIGURES if isinstance(it, FigureFamily) or it.place is not Place.SIMULATION]
         with patch("bench.report.plots.render.FIGURES", kept):
             self[run] = build_report(copy)
@@ -76,5 +78,5 @@ class Reports(dict[str, Path]):
 
 
 @pytest.fixture(scope="session")
-def reports(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
-    return Reports(tmp_path_factory.mktemp("browser"))
+def reports(tmp_path_factory: pytest.TempPathFactory, small_bench: Path) -> dict[str, Path]:
+    return Reports(tmp_path_factory.mktemp("browser"), small_bench)

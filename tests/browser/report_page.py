@@ -10,8 +10,8 @@ SCREENS = {"hall": (1920, 1080), "laptop": (1280, 800), "tablet": (800, 900), "p
 
 @pytest.fixture
 def page(tab: Any, reports: dict[str, Path]) -> Any:
-    """The page of the reference run on a laptop."""
-    return open_page(tab, reports["reference"])
+    """The page of `small_bench` on a laptop."""
+    return open_page(tab, reports["small_bench"])
 
 
 def open_page(tab: Any, path: Path, screen: str = "laptop") -> Any:

@@ -1,4 +1,4 @@
-"""The page of the reference run is in order and legible. Each check returns what is wrong, and finds a planted fault."""
+"""The page of `small_bench` is in order and legible. Each check returns what is wrong, and finds a planted fault."""
 
 import shutil
 from collections.abc import Callable
@@ -10,7 +10,6 @@ import pytest
 
 from bench import api
 from bench.report.html_report import build_report
-from tests import ROOT
 from tests.browser.readable import find_unreadable
 from tests.browser.report_page import SCREENS, open_page, texts
 from tests.browser.report_page import page as page
@@ -147,7 +146,7 @@ def test_only_a_failure_has_a_colour_in_a_table(page: Any) -> None:
 
 @pytest.mark.parametrize("screen", ["laptop", "phone"])
 def test_the_overview_fits(tab: Any, reports: dict[str, Path], screen: str) -> None:
-    page = open_page(tab, reports["reference"], screen)
+    page = open_page(tab, reports["small_bench"], screen)
     heads = [" ".join(text.split()) for text in texts(page, "#overview thead th:visible") if text]
     groups = ["5 nodes", "First election, one node starts", "First election, all nodes start", "Leader crash"]
     assert heads == [*groups, "messages", "messages", "election latency", "downtime"]
@@ -164,7 +163,7 @@ def assert_legible_with_the_folds_open(page: Any) -> None:
 
 @pytest.mark.parametrize("screen", ["laptop", "phone"])
 def test_every_text_is_legible_with_the_folds_open(tab: Any, reports: dict[str, Path], screen: str) -> None:
-    assert_legible_with_the_folds_open(open_page(tab, reports["reference"], screen))
+    assert_legible_with_the_folds_open(open_page(tab, reports["small_bench"], screen))
 
 
 @pytest.mark.parametrize("screen", ["laptop", "phone"])
@@ -189,9 +188,9 @@ def check_versions(page: Any) -> list[str]:
 def test_the_failure_patterns_show_once_and_legibly(
     tab: Any, reports: dict[str, Path], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    reference = reports["reference"]  # with all its figures, since other tests share it
+    usual = reports["small_bench"]  # with all its figures, since other tests share it
     draw_only(monkeypatch, "failure_patterns")
-    for path in (reference, build_report(run_many_patterns(tmp_path / "run"))):
+    for path in (usual, build_report(run_many_patterns(tmp_path / "run"))):
         for screen in ("laptop", "phone"):
             page = open_page(tab, path, screen)
             assert check_versions(page) + check_legibility(page) == [], screen
@@ -231,8 +230,8 @@ def test_each_check_finds_a_planted_fault(page: Any) -> None:
 
 
 @pytest.mark.nightly
-def test_the_page_with_all_its_figures_is_legible_on_every_screen(tab: Any, tmp_path: Path) -> None:
-    path = build_report(Path(shutil.copytree(ROOT / "results" / "reference", tmp_path / "run")))
+def test_the_page_with_all_its_figures_is_legible_on_every_screen(tab: Any, small_bench: Path, tmp_path: Path) -> None:
+    path = build_report(Path(shutil.copytree(small_bench, tmp_path / "run")))
     for screen in SCREENS:
         assert_legible_with_the_folds_open(open_page(tab, path, screen))
         assert tab.locator("#simulation .panel:visible").count()

@@ -13,7 +13,7 @@ from tests.browser.report_page import SCREENS, open_page, texts
 from tests.browser.report_page import page as page
 from tests.helpers.nightly import parametrize
 
-RUNS = {"reference": "#findings", "systems": ".sheet:not([hidden]) .answer"}
+RUNS = {"small_bench": "#findings", "systems": ".sheet:not([hidden]) .answer"}
 
 
 @parametrize("by", ["keys"], nightly=["click"])
@@ -75,7 +75,7 @@ def assert_from_the_top_down(page: Any, *parts: str) -> None:
     assert tops == sorted(tops), parts
 
 
-FIRST_SCREENS = [("reference", "phone", "light"), ("reference", "laptop", "dark"), ("systems", "phone", "dark")]
+FIRST_SCREENS = [("small_bench", "phone", "light"), ("small_bench", "laptop", "dark"), ("systems", "phone", "dark")]
 
 
 @parametrize(("run", "screen", "scheme"), FIRST_SCREENS, nightly=product(RUNS, SCREENS, ("light", "dark")))
@@ -88,7 +88,7 @@ def test_the_answer_stands_above_its_numbers_and_is_legible(
     assert page.evaluate("document.documentElement.scrollWidth") == width
     chart = ".sheet:not([hidden]) .chart"
     parts = {
-        "reference": ("#overview thead", "#overview tbody tr:last-child"),
+        "small_bench": ("#overview thead", "#overview tbody tr:last-child"),
         "systems": (f"{chart} thead", f"{chart} tbody tr"),
     }
     assert_from_the_top_down(page, RUNS[run], *parts[run])
@@ -96,7 +96,7 @@ def test_the_answer_stands_above_its_numbers_and_is_legible(
     shown = page.evaluate("getComputedStyle(document.body).backgroundColor")
     assert (max(map(int, shown.strip("rgb()").split(","))) < 100) == (scheme == "dark")
     page.screenshot(path=ROOT / "build" / "screenshots" / f"{run}-{screen}-{scheme}.png")
-    if run == "reference":
+    if run == "small_bench":
         assert find_unreadable(page, least=10, whole_page=True) == []
 
 
@@ -133,7 +133,7 @@ def test_tables_sort_and_filter(page: Any) -> None:
 def test_every_link_leads_somewhere(page: Any, reports: dict[str, Path]) -> None:
     links = page.eval_on_selector_all("a", "links => links.map(link => link.getAttribute('href'))")
     assert {"trials.csv", "figures/messages_by_n.png"} <= set(links)
-    assert [link for link in links if not (reports["reference"].parent / link).is_file()] == []
+    assert [link for link in links if not (reports["small_bench"].parent / link).is_file()] == []
 
 
 @pytest.mark.nightly
@@ -165,7 +165,7 @@ def test_a_printer_gets_everything_on_white_paper(tab: Any, reports: dict[str, P
     assert len(re.findall(rb"/Type ?/Page\b", paper)) >= 3
     assert page.eval_on_selector_all("details:not([open])", "all => all.length") == 0
     page.emulate_media(media="print", color_scheme="dark")
-    width = {"reference": 718, "systems": 1046}[run]  # of A4, upright and across, without margins
+    width = {"small_bench": 718, "systems": 1046}[run]  # of A4, upright and across, without margins
     page.set_viewport_size({"width": width, "height": 700})
     assert page.evaluate("document.documentElement.scrollWidth") == width, "the browser would shrink every page"
     assert page.evaluate("getComputedStyle(document.body).backgroundColor") == "rgb(255, 255, 255)"

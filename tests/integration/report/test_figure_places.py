@@ -26,8 +26,8 @@ def read_figures(html):
     return {stem: re.findall("<text[^>]*>([^<]*)", body) for stem, body in figures}
 
 
-def test_the_reference_run_opens_with_sizes_then_patterns_then_cuts(tmp_path):
-    page = build_report(shutil.copytree(ROOT / "results" / "reference", tmp_path / "run")).read_text()
+def test_make_bench_opens_with_sizes_then_patterns_then_cuts(small_bench, tmp_path):
+    page = build_report(shutil.copytree(small_bench, tmp_path / "run")).read_text()
     above, folds = page.split('<section id="folds"')
     parts = re.findall('<(?:dl|figure|section) id="(?!opening|patterns)(.*?)"', above)
     assert parts == [
@@ -88,8 +88,8 @@ def hide_labels(run):
     return replace(run, trials=run.trials.assign(fault=run.trials["fault"].map(names)), elections=elections)
 
 
-def test_no_filter_reads_a_label(tmp_path, star):
-    stored = [ROOT / "results" / name for name in ("reference", "studies/ttl")]
+def test_no_filter_reads_a_label(tmp_path, small_bench, star):
+    stored = [small_bench, ROOT / "results" / "studies" / "ttl"]
     runs = [*map(load_results, [*stored, projected_run(tmp_path / "projected")]), star]
     runs.append(read(tmp_path / "loss", lossy()))
     runs.append(run_of(tmp_path / "delays", trials(fault=["none", "delay:1ms", "delay:5ms"])))

@@ -101,14 +101,15 @@ def test_letters_that_need_a_package_stay_and_are_named() -> None:
 
 
 @pytest.mark.nightly
-@pytest.mark.parametrize("run", ["reference", "systems"])
-def test_everything_fits_a_column_of_a_paper(tmp_path: Path, run: str) -> None:
+@pytest.mark.parametrize("run", ["small_bench", "systems"])
+def test_everything_fits_a_column_of_a_paper(tmp_path: Path, small_bench: Path, run: str) -> None:
     """LaTeX itself says what is wider or higher than a page of two columns has room for."""
     need("pdflatex")
-    folder = write_paper(load_results(Path(shutil.copytree(ROOT / "results" / run, tmp_path / run))))
+    source = small_bench if run == "small_bench" else ROOT / "results" / run
+    folder = write_paper(load_results(Path(shutil.copytree(source, tmp_path / run))))
     # The tables of the failover time are written only for documents that already include them
     files = {*folder.iterdir()} - {*folder.glob("table-*-failover*.tex")}
-    if run == "reference":
+    if run == "small_bench":
         assert {"failure-patterns", "every-cut"} <= set(list_included(folder))
     assert (folder / "floats.tex").read_text().count(r"\caption") == len(files) - 1 > 3
     floats = rf"\newcommand{{\benchdir}}{{{run}/paper}}\input{{\benchdir/floats}}"

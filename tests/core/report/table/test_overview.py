@@ -14,7 +14,6 @@ from bench.report.table.pattern_grids import list_pattern_grids
 from bench.report.table.patterns import make_pattern_chart
 from bench.report.terminal_summary import summary_table
 from bench.report.text_blocks import list_blocks
-from tests import ROOT
 from tests.helpers.written_runs import FAILED, run_of, served, trials
 
 CRASH = {"fault": "leader-crash", "failover_s": 0.1, **served(0.2)}
@@ -23,8 +22,8 @@ LEADERLESS = FAILED | {"serves_at_end": False, "failover_s": None}
 
 
 @pytest.fixture(scope="module")
-def reference():
-    return load_results(ROOT / "results" / "reference")
+def results(small_bench):
+    return load_results(small_bench)
 
 
 def read_row(grid, label):
@@ -49,14 +48,14 @@ def list_remarks(run):
 
 
 @pytest.mark.parametrize(("name", "label"), [("raft", "Raft"), ("chang_roberts", "Chang–Roberts*")])
-def test_a_row_of_make_bench_follows_from_its_trials(reference, name, label):
-    own = reference.trials.query("algorithm == @name and n == 5")
+def test_a_row_of_make_bench_follows_from_its_trials(results, name, label):
+    own = results.trials.query("algorithm == @name and n == 5")
     measured = own[own["engine"] == "processes"]
     first = measured.query("fault_spec == 'none' and starts == 'all'")
     crash = measured.query("fault_spec == 'leader-crash'")
     alone = measured.query("fault_spec == 'none' and starts != 'all'")
     latency = first["elect_s"] + first["agree_s"]
-    assert read_row(make_overview(reference.textbook).grid, label) == {
+    assert read_row(make_overview(results.textbook).grid, label) == {
         "First election, one node starts: messages": f"{alone['messages'].mean():.3g}",
         "First election, all nodes start: messages": f"{first['messages'].mean():.3g}",
         "First election, all nodes start: election latency": f"{1e3 * latency.median():.0f} ms",
@@ -65,25 +64,25 @@ def test_a_row_of_make_bench_follows_from_its_trials(reference, name, label):
 
 
 @pytest.mark.parametrize("name", ["raft", "chang_roberts"])
-def test_the_marks_of_make_bench_follow_from_its_trials(reference, name):
-    patterns = {it.fault.text: it for it in make_pattern_chart(reference.textbook).patterns if it.section.n == 5}
+def test_the_marks_of_make_bench_follow_from_its_trials(results, name):
+    patterns = {it.fault.text: it for it in make_pattern_chart(results.textbook).patterns if it.section.n == 5}
     engines = {ISOLATED["fault"]: "processes", "crash:leader/f1/f2": "processes", "leader-crash+loss:0.1": "simulate"}
-    cells = reference.trials.groupby(["algorithm", "n", "fault_spec", "engine"])
+    cells = results.trials.groupby(["algorithm", "n", "fault_spec", "engine"])
     for fault, engine in engines.items():
         own = cells.get_group((name, 5, fault, engine))
         assert patterns[fault].get(Property.UNIQUENESS, name).marked == (own["overlap_s"] > 0).sum()
         assert patterns[fault].get(Property.TERMINATION, name).marked == (own["verdict"] != "elected").sum()
 
 
-def test_a_row_has_the_idea_of_its_algorithm(reference):
-    ideas = make_overview(reference.textbook).grid.ideas
+def test_a_row_has_the_idea_of_its_algorithm(results):
+    ideas = make_overview(results.textbook).grid.ideas
     assert ideas["Raft"] == "a majority votes, with PreVote and CheckQuorum"
     assert ideas["Ring*"] == "collects all ids around a ring"
 
 
-def test_the_latency_names_the_wait_for_a_first_timeout(reference):
-    waits = reference.textbook.main.trials.query("algorithm == 'raft' and fault == 'none' and n == 5")["detect_s"]
-    grid = make_overview(reference.textbook).grid
+def test_the_latency_names_the_wait_for_a_first_timeout(results):
+    waits = results.textbook.main.trials.query("algorithm == 'raft' and fault == 'none' and n == 5")["detect_s"]
+    grid = make_overview(results.textbook).grid
     (latency,) = (column for column in grid.columns if column.head == "election latency")
     below = {label: it.second for label, it in zip(grid.labels, latency.entries, strict=True) if it.second}
     assert below == {"Raft": f"after a {1e3 * waits.median():.0f} ms timeout"}
@@ -181,18 +180,18 @@ def test_a_label_has_only_the_settings_that_differ(tmp_path):
     assert list(api.table(run, "messages", algorithm="Raft [pre_vote=off]")["value"]) == [12]
 
 
-def test_plots_and_captions_say_what_their_values_leave_out(reference):
-    waits = reference.textbook.main.trials.query("algorithm == 'raft' and fault == 'none' and n == 5")["detect_s"]
+def test_plots_and_captions_say_what_their_values_leave_out(results):
+    waits = results.textbook.main.trials.query("algorithm == 'raft' and fault == 'none' and n == 5")["detect_s"]
     where = {"n": 5, "engine": "processes", "initiators": "all"}
-    caption = api.table(reference, "latency", fault="none", **where).attrs["caption"]
+    caption = api.table(results, "latency", fault="none", **where).attrs["caption"]
     assert f"Raft first waits {1e3 * waits.median():.0f} ms" in caption
-    assert "without the initial wait" in api.draw(reference, "latency_by_n").heading.subtitle
-    assert "without detector messages" in api.draw(reference, "downtime_by_n").axes[0].get_title("left")
+    assert "without the initial wait" in api.draw(results, "latency_by_n").heading.subtitle
+    assert "without detector messages" in api.draw(results, "downtime_by_n").axes[0].get_title("left")
 
 
-def test_each_crash_is_a_dot(reference):
-    panels = api.draw(reference, "downtime_by_trial").axes
-    crashes = reference.trials.query("algorithm == 'raft' and n == 5 and fault_spec == 'leader-crash'")
+def test_each_crash_is_a_dot(results):
+    panels = api.draw(results, "downtime_by_trial").axes
+    crashes = results.trials.query("algorithm == 'raft' and n == 5 and fault_spec == 'leader-crash'")
     for axes, engine in zip(panels, ("processes", "simulate"), strict=True):
         (dots,) = (line for line in axes.lines if line.get_gid() == "of:raft" and line.get_marker() == ".")
         assert list(dots.get_xdata()) == sorted(1e3 * crashes.loc[crashes["engine"] == engine, "downtime_s"])

@@ -96,14 +96,14 @@ def test_a_table_with_short_labels_leaves_room_for_its_title(tmp_path):
 
 
 @pytest.mark.nightly
-def test_the_short_summary_keeps_a_livelock():
-    run = load_results(ROOT / "results" / "reference")
+def test_the_short_summary_keeps_a_livelock(small_bench):
+    run = load_results(small_bench)
     run.trials.loc[run.trials["fault"].str.startswith("pause"), "livelock"] = True
     assert "Livelock: " in str(summary_table(run, width=100).caption)
 
 
-def test_the_summary_of_make_bench_has_the_main_columns_and_three_sentences():
-    table = summary_table(load_results(ROOT / "results" / "reference"), width=100)
+def test_the_summary_of_make_bench_has_the_main_columns_and_three_sentences(small_bench):
+    table = summary_table(load_results(small_bench), width=100)
     rows = [*map(str, table.columns[0].cells)]
     headline = r"Six algorithms on real processes · \w+ clock.* · links of 20 ms · timeouts from 250 ms · mean"
     assert re.match(headline, " · ".join(rows[:2]))
