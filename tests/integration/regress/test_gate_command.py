@@ -60,7 +60,7 @@ def test_an_election_is_shown_from_its_first_difference(tmp_path: Path, monkeypa
     file.write_text(re.sub(r"( +self.send\(NEXT, Leader\(.*\n)", r"\1\1", source))
     shown = list(format_side_by_side(f"{file}:ChangRoberts", " all n=32", baseline))
     assert re.match(r"\.\.\. \d{3} events alike", shown[2])
-    assert len(shown) < 50
+    assert "more events" in shown[-1]
     assert [line[79:].count("sends Leader") - line[:79].count("sends Leader") for line in shown[3:7]] == [0, 0, 0, 1]
 
 
