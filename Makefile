@@ -30,20 +30,21 @@ INSTALL = $(BIN)/python -m pip install --no-compile --disable-pip-version-check 
 endif
 
 .PHONY: setup setup-all help package clean bench-quick bench bench-full bench-faults systems systems-full live report
-.PHONY: check test test-integration test-all test-again test-nightly test-package test-windows test-browser test-perf regress
+.PHONY: check lint types accept test test-expected test-integration test-all test-again test-nightly test-package test-windows test-browser test-perf regress
 .PHONY: test-costly test-slow test-browser-slow
 .PHONY: mutants mutation doubt study docs pictures pages versions
 
 PYTEST = $(BIN)/pytest --benchmark-disable
+ACCEPT = $(PYTEST) --accept --quiet -n $(CORES)
 # More workers than cores, because many tests wait, most of them for real systems
 CORES = $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 WORKERS ?= $$(($(CORES) * 3 / 2 + 1))
 
 # Runs the tests of some directories: in parallel, and then those that depend on timing, alone.
-# pytest exits with 5 if there are none of the latter.
+# The latter also run after a failure. pytest exits with 5 if there are none.
 define run_tests
-$(PYTEST) $(1) -n $(WORKERS) --dist worksteal -m 'not timing' $(TESTS)
-$(PYTEST) $(1) -m timing $(TESTS) || test $$? = 5
+$(PYTEST) $(1) -n $(WORKERS) --dist worksteal -m 'not timing' $(TESTS); parallel=$$?; \
+$(PYTEST) $(1) -m timing $(TESTS) || test $$? = 5 && test $$parallel = 0
 endef
 
 # Prints each `##` heading of a file, and each target that has a comment
@@ -55,28 +56,23 @@ LIST_TARGETS = awk -F ' \# ' ' \
 
 setup: $(BIN)/pytest # create .venv with the development tools; PYTHON=python3.12 uses another Python
 
-check: setup # formatting, lint, types and the rules for imports
-	$(BIN)/ruff format --check .
-	$(BIN)/djlint --check bench/report/templates
-	$(BIN)/ruff check .
-	$(BIN)/mypy
-	$(BIN)/mypy --config-file tests/mypy-macos.ini
-	$(BIN)/mypy --config-file tests/mypy-windows.ini
-	$(BIN)/pytest --quiet tests/import_rules
+check: lint types # formatting, lint, types and the rules for imports
 
 # These tests neither wait nor depend on timing. A file stays with one worker, so that its shared runs are made once
 test: WORKERS = $(CORES)
 test: setup # the tests of the main job, in tests/core; TESTS=-x passes options to pytest
 	$(PYTEST) tests/core -n $(WORKERS) --dist loadfile $(TESTS)
 
-regress: .venv/installed # the gate: compare all message counts with the theorems and the baseline
-	$(BIN)/election-bench regress --quiet
+regress: .venv/installed # the gate: compare all message counts with the theorems and the baseline; ARGS='-a bully' passes flags on
+	$(BIN)/election-bench regress --quiet $(ARGS)
 
 bench: .venv/installed # the default sweep and its report; ARGS='-a mine.py,bully' passes flags on
 	@$(BIN)/election-bench run --profile default $(ARGS)
 
-docs: setup # regenerate the tables and command output in the manual
-	$(BIN)/python -m tests.tools.docs.pages
+# The pages with slow commands come last and apart, so that no two tests write a page at once
+accept: setup # rewrite the transcripts, the snapshots and the pages of the manual; then read the diff
+	$(ACCEPT) tests/expected tests/core/algorithms/test_transcripts.py tests/core/project/test_docs.py::test_a_catalogue_is_complete
+	$(ACCEPT) tests/expected --area=manual
 
 help: # list these targets
 	@$(LIST_TARGETS) Makefile
@@ -144,18 +140,33 @@ report: .venv/installed # write the report of a stored run again: make report RU
 
 ## More tests
 
+lint: setup # the part of `check` without the types
+	$(BIN)/ruff format --check .
+	$(BIN)/djlint --check bench/report/templates
+	$(BIN)/ruff check .
+	$(BIN)/pytest --quiet tests/import_rules
+
+types: setup # the types, for Linux, macOS and Windows
+	$(BIN)/mypy
+	$(BIN)/mypy --config-file tests/mypy-macos.ini
+	$(BIN)/mypy --config-file tests/mypy-windows.ini
+
+test-expected: setup # whether the snapshots and the pages of the manual are current, in tests/expected
+	$(PYTEST) tests/expected $(TESTS)
+
 test-integration: setup # commands, real processes, real servers and all other areas, in tests/integration
 	$(call run_tests,tests/integration)
 
-test-all: test test-integration # both, as in CI
+test-all: test test-expected test-integration # all three, as in CI
 
 test-again: setup # the tests that failed last, one after the other
-	$(PYTEST) tests/core tests/integration --last-failed --last-failed-no-failures none $(TESTS)
+	$(PYTEST) tests/core tests/expected tests/integration --last-failed --last-failed-no-failures none $(TESTS)
 
 test-nightly: setup # the tests and cases that CI leaves out; AREA=report runs those of one job
-	$(call run_tests,tests/core tests/integration tests/browser tests/nightly --area=$(or $(AREA),all))
+	$(call run_tests,tests/core tests/expected tests/integration tests/browser tests/nightly --area=$(or $(AREA),all))
 
 # Older names
+docs: accept
 test-costly: test-integration
 test-slow: test-nightly
 test-browser-slow: $(BIN)/playwright

@@ -4,7 +4,7 @@ import gc
 import os
 import re
 import signal
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from pathlib import Path
 
 import pytest
@@ -56,7 +56,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--complete", action="store_true", help="a test fails if it is skipped for want of something")
     parser.addoption("--nightly", action="store_true", help="add the tests and cases that have the mark `nightly`")
     parser.addoption("--area", choices=["all", *AREAS], help="run only the nightly tests of this job")
-    parser.addoption("--rewrite", action="store_true", help="write the transcripts again, instead of checking them")
+    parser.addoption("--accept", action="store_true", help="rewrite the expected files, instead of checking them")
 
 
 def is_selected(item: pytest.Item) -> bool:
@@ -148,6 +148,23 @@ def fill_syntax(syntax: str) -> list[str]:
         for picked in (re.sub(choice, r"\1", whole), re.sub(choice, r"\2", whole)):
             found.append(re.sub(r"\b[A-Z]+\b", lambda word: FILLED[word[0]], picked))
     return found
+
+
+Expect = Callable[[Path, str], None]
+
+
+@pytest.fixture
+def expect(pytestconfig: pytest.Config) -> Expect:
+    """Check that a file holds this text. With `--accept`, write the text to the file instead."""
+
+    def check(path: Path, text: str) -> None:
+        stored = path.read_text(encoding="utf-8") if path.exists() else ""
+        if not pytestconfig.option.accept:
+            assert text == stored, f"{path.relative_to(ROOT)} is outdated: run `make accept`, and read the diff"
+        elif text != stored:
+            path.write_text(text, encoding="utf-8", newline="\n")
+
+    return check
 
 
 @pytest.fixture(scope="session")

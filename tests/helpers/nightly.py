@@ -15,7 +15,7 @@ AREAS = {
     "engines": ["_support", "algorithms", "engines", "trial"],
     "explorer": ["verify/explorer"],
     "known_bugs": ["verify/test_known_bugs.py"],
-    "manual": ["project/test_pages.py"],
+    "manual": ["expected"],
     "newcomer": ["project"],
     "raft_libraries": ["tools/studies/test_raft_libraries.py"],
     "regress": ["regress"],

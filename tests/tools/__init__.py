@@ -1,7 +1,7 @@
 """Programs for maintainers. They are no tests of the product; `tests/integration/tools` tests them.
 
 What                 Run by               Purpose
-docs/                make docs            write the manual's tables and command output; also `make pictures`, `make pages`
+docs/                make accept          write the manual's tables and command output; also `make pictures`, `make pages`
 studies/             make study           repeat a published measurement; `studies/studies.mk` has all of them
 known_bugs.py        make study           count which checks find each known bug (NAME=known-bugs)
 mutants/             make mutants         plant bugs in the algorithms, to test the gate and `verify`

@@ -1,7 +1,4 @@
-"""Whole elections, event by event: each file of `transcripts/` holds commands, and below each what it prints.
-
-`pytest tests/core/algorithms/test_transcripts.py --rewrite` writes the output again.
-"""
+"""Whole elections, event by event: each file of `transcripts/` holds commands, and below each what it prints."""
 
 import re
 import shlex
@@ -9,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.conftest import Expect
 from tests.helpers.in_process import succeed
 
 TRANSCRIPTS = sorted(Path(__file__).with_name("transcripts").glob("*.txt"))
@@ -23,11 +21,7 @@ def replay(command: re.Match[str]) -> str:
 
 
 @pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
-def test_the_nodes_do_what_the_transcript_says(path: Path, pytestconfig: pytest.Config) -> None:
-    recorded = path.read_text(encoding="utf-8")
-    replayed, commands = COMMAND.subn(replay, recorded)
+def test_the_nodes_do_what_the_transcript_says(path: Path, expect: Expect) -> None:
+    replayed, commands = COMMAND.subn(replay, path.read_text(encoding="utf-8"))
     assert commands, "no line begins with `$ election-bench`"
-    if pytestconfig.option.rewrite:
-        path.write_text(replayed, encoding="utf-8", newline="\n")
-    else:
-        assert replayed == recorded, "if the change is intended, run this test with --rewrite, and read the diff"
+    expect(path, replayed)

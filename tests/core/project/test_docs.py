@@ -20,7 +20,7 @@ from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import parse_faults
 from bench.trial.row import COLUMNS, KindCount
 from tests import ROOT
-from tests.conftest import list_examples
+from tests.conftest import Expect, list_examples
 from tests.helpers.fake_runs import make_trial, write_run
 from tests.helpers.figures import SPECS
 from tests.helpers.manual import CATALOGUES
@@ -29,9 +29,8 @@ from tests.tools.docs.pages import DOCS, PAGES, carry_out_page
 
 
 @pytest.mark.parametrize("page", CATALOGUES, ids=lambda page: page.stem)
-def test_a_catalogue_is_complete(page: Path, tmp_path: Path) -> None:
-    text = page.read_text()
-    assert carry_out_page(text, tmp_path, only_generated=True) == text, "run `make docs`"
+def test_a_catalogue_is_complete(page: Path, tmp_path: Path, expect: Expect) -> None:
+    expect(page, carry_out_page(page.read_text(), tmp_path, only_generated=True))
 
 
 def test_no_command_of_a_page_is_left_out() -> None:

@@ -1,7 +1,9 @@
 """Every test runs in some workflow, no test runs twice in CI, and no workflow hides a failure."""
 
+import os
 import re
 import shlex
+import shutil
 import subprocess
 from importlib.util import find_spec
 from pathlib import Path
@@ -22,11 +24,17 @@ OLD_STUDY_TARGETS = [
     *("historic-bugs", "rankings", "ttl", "families", "scale", "raft-paper"),
     *("raft-libraries", "papers", "libraries", "endurance", "survivors", "perf"),
 ]
-OLD_TEST_TARGETS = {
+OLD_TARGETS = {
+    "docs": "accept",
     "test-costly": "test-integration",
     "test-slow": "test-nightly",
     "test-browser-slow": "test-nightly AREA=browser",
 }
+STAND_IN_MAKE = """
+echo "make $*" >>commands
+echo "made $1"
+case " $FAILING " in *" $1 "*) echo "FAILED planted in $1"; exit 2;; esac
+"""
 
 Call = list[str]  # the arguments of one pytest command
 
@@ -37,18 +45,62 @@ def dry_run(*targets: str) -> str:
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
 
 
-def pytest_calls(script: Path) -> list[Call]:
+def run_ci(folder: Path, *failing: str) -> tuple[subprocess.CompletedProcess[str], list[str]]:
+    """Run `.ci/run` with a stand-in for make, in which some targets fail. Also return the commands that it got."""
+    need("bash")
+    (folder / ".ci").mkdir()
+    for name, script in ((".ci/install-programs", ""), ("make", STAND_IN_MAKE)):
+        (folder / name).write_text(f"#!/bin/sh\n{script}")
+        (folder / name).chmod(0o755)
+    path = f"{folder}{os.pathsep}{os.environ['PATH']}"
+    environment = {"PATH": path, "FAILING": " ".join(failing), "GATE_ARGS": "-a bully"}
+    done = subprocess.run([shutil.copy(CI, folder / ".ci")], env=environment, capture_output=True, text=True)
+    return done, (folder / "commands").read_text().splitlines()
+
+
+def test_ci_begins_with_the_quick_stages_and_shows_the_output_of_all(tmp_path: Path) -> None:
+    done, commands = run_ci(tmp_path)
+    targets = [command.split()[1] for command in commands]
+    assert done.returncode == 0
+    assert set(targets[:5]) == {"setup-all", "lint", "types", "test-expected", "test"}
+    assert sorted(done.stdout.splitlines()) == sorted(f"made {target}" for target in targets)
+    assert "make regress ARGS=-a bully" in commands
+
+
+@pytest.mark.parametrize("first", ["lint", "test-expected"])
+def test_ci_runs_every_stage_and_lists_all_that_failed(tmp_path: Path, first: str) -> None:
+    done, commands = run_ci(tmp_path, first, "test-integration")
+    assert commands[-1] == "make test-integration"
+    assert done.returncode != 0
+    early = f"make {first}\n    planted in {first}\n"
+    assert f"made test\n\nFailed so far:\n{early}" in done.stdout
+    assert done.stdout.endswith(f"\nFailed:\n{early}make test-integration\n    planted in test-integration\n")
+
+
+@pytest.mark.parametrize(("parallel", "alone", "passes"), [(0, 0, True), (0, 5, True), (0, 1, False), (1, 0, False)])
+def test_timing_tests_also_run_after_a_failure(parallel: int, alone: int, passes: bool) -> None:
+    stand_in = f'pytest() {{ echo ran; case "$*" in *"not timing"*) return {parallel};; esac; return {alone}; }}\n'
+    recipe = dry_run("--assume-old=setup", "test-integration", "PYTEST=pytest")
+    done = subprocess.run(["sh", "-c", stand_in + recipe], capture_output=True, text=True)
+    assert done.stdout.split() == ["ran", "ran"]
+    assert (done.returncode == 0) == passes
+
+
+def test_the_gate_takes_flags() -> None:
+    assert dry_run("regress", "ARGS=-a bully").endswith(" -a bully\n")
+
+
+def pytest_calls(text: str) -> list[Call]:
     """Return the pytest commands behind the `make` commands of a script or workflow."""
-    text = script.read_text()
     output = ""
     for command in re.findall(r'^(?: *- run: )?(?:sudo -E env "[^"]*" )?make (.*)', text, re.MULTILINE):
-        targets = [word for word in command.split() if word.startswith(("test", "check"))]
+        targets = [word for word in command.split() if word.startswith(("test", "lint"))]
         areas = re.findall(r"AREA=(\w+)", command) or [""]
         if "matrix.area" in command:
             areas = re.findall(r"^ +- (\w+)$", text, re.MULTILINE)
         # One by one, since make would run a repeated target once
         output += "".join(dry_run(target, f"AREA={area}") for target in targets for area in areas)
-    return [shlex.split(words) for words in re.findall(r"^\.venv/bin/pytest ([^|\n]*)", output, re.MULTILINE)]
+    return [shlex.split(words) for words in re.findall(r"(?:^|; +)\.venv/bin/pytest ([^|;\n]*)", output, re.MULTILINE)]
 
 
 class Kind(NamedTuple):
@@ -77,8 +129,9 @@ def selects(call: Call, kind: Kind) -> bool:
 
 
 @pytest.fixture(scope="module")
-def calls() -> list[Call]:
-    return pytest_calls(CI) + pytest_calls(NIGHTLY)
+def calls(tmp_path_factory: pytest.TempPathFactory) -> list[Call]:
+    _, commands = run_ci(tmp_path_factory.mktemp("ci"))
+    return pytest_calls("\n".join(commands)) + pytest_calls(NIGHTLY.read_text())
 
 
 def test_every_test_runs_exactly_once_in_ci_or_nightly(calls: list[Call]) -> None:
@@ -109,7 +162,7 @@ def test_nightly_adds_cases_and_their_job_runs_only_those() -> None:
     assert collect("--area=report") == set()
 
 
-@pytest.mark.parametrize(("old", "new"), OLD_TEST_TARGETS.items())
+@pytest.mark.parametrize(("old", "new"), OLD_TARGETS.items())
 def test_an_old_target_runs_its_tests(old: str, new: str) -> None:
     assert dry_run(*new.split()) in dry_run(old)
 
@@ -150,7 +203,7 @@ def test_make_lists_every_target_and_the_daily_ones_first() -> None:
     assert targets[:3] == ["setup", "check", "test"]
     studies = [f"study-{name}" for name in list_targets("study")]
     [phony] = re.findall(r"^\.PHONY: (.*)", dry_run("--print-data-base", "help"), re.MULTILINE)
-    assert sorted([*targets, *studies, *OLD_STUDY_TARGETS, *OLD_TEST_TARGETS]) == sorted(phony.split())
+    assert sorted([*targets, *studies, *OLD_STUDY_TARGETS, *OLD_TARGETS]) == sorted(phony.split())
 
 
 def test_every_study_names_a_program_or_a_profile_that_exists() -> None:

@@ -31,7 +31,7 @@ from bench.report.plots.theory import plot_bounds_by_n
 from bench.report.plots.timeline import Strip, plot_timelines
 from bench.report.table.warnings import describe_violations
 from bench.runs.storage.reader import events_path, read_events
-from bench.trace.figure_style_and_save import format_svg, save_figure
+from bench.trace.figure_style_and_save import save_figure
 from bench.trace.player import format_player
 from bench.trial.events import encode_events, make_log
 from bench.trial.faults.parser import parse_joined
@@ -518,14 +518,3 @@ def test_a_fault_after_which_nobody_sends_is_shown(tmp_path: Path) -> None:
     (axis,) = plot("messages_by_n", read(tmp_path / "r", rows)).axes
     assert [text.get_text() for text in axis.texts] == ["3,232", "0"]
     assert axis.get_xlim()[0] <= 0
-
-
-SHOWN = sorted(set(re.findall(r"figures/reference_(\w+)\.svg", (ROOT / "bench/docs/studies/results.md").read_text())))
-
-
-@pytest.mark.nightly
-@pytest.mark.parametrize("stem", SHOWN)
-def test_a_figure_of_the_manual_is_drawn_from_the_reference_run(stem: str) -> None:
-    figure = api.draw(load_results(ROOT / "results" / "reference"), stem)
-    stored = ROOT / "bench" / "docs" / "figures" / f"reference_{stem}.svg"
-    assert format_svg(figure, letters=True) == stored.read_text(), "it has changed: make pictures, and look at it"

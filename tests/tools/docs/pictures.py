@@ -22,7 +22,6 @@ from tests import ROOT
 from tests.browser.conftest import CHROMIUM, NO_CHROMIUM
 
 FIGURES = ROOT / "bench" / "docs" / "figures"
-REFERENCE_PLOTS = ("messages_by_n", "downtime_by_n", "downtime_by_share")
 WIDTH = 1360
 SCALE = 1.25  # pixels for each of the page's, so that text stays sharp
 COLOURS = 64  # of the palette, which keeps the files small
@@ -46,8 +45,6 @@ def take_report(browser: Any) -> None:
     with TemporaryDirectory() as folder:
         run = shutil.copytree(ROOT / "results" / "reference", Path(folder, "reference"))
         page = open_page(browser, build_report(run).as_uri(), 900)
-        for stem in REFERENCE_PLOTS:
-            shutil.copy(run / "figures" / f"{stem}.svg", FIGURES / f"reference_{stem}.svg")
     card = page.locator("#patterns").bounding_box()
     clip = {"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"] + 30}
     save(page.screenshot(clip=clip, full_page=True), "report.png")

@@ -1,15 +1,11 @@
 """What the three sentences say of each kind of fault, and of the reference run."""
 
-import re
-
 import pytest
 
 from bench.report.data.load import load_results
 from bench.report.markdown_summary import list_markdown_parts
 from bench.report.page_folds import collect_folded_tables
-from bench.report.table.findings import list_findings
 from bench.trial.labels import MAJORITY
-from tests import ROOT
 from tests.helpers.written_reports import CRASH, ISOLATED, SPLIT, TEXTBOOK, say
 from tests.helpers.written_runs import FAILED, SIMULATED, served, trials
 
@@ -116,18 +112,3 @@ def test_an_older_run_has_the_failover_time(tmp_path):
     said = say(tmp_path, trials("bully", 2, fault="leader-crash", failover_s=0.1))
     assert said["Fault tolerance"] == "Leader crashes: 100 ms (Bully) of failover."
     assert "| Leader crash, all nodes notice: failover |" in read_markdown(tmp_path)
-
-
-def test_the_story_of_the_reference_run():
-    said = dict(list_findings(load_results(ROOT / "results" / "reference").textbook))
-    assert said["Uniqueness"].splitlines() == [
-        "Two followers isolated for 1 s: all but Raft had split brain.",
-        "Leader paused for 700 ms: Bully had split brain; Raft sometimes had a stale leader.",
-    ]
-    assert re.fullmatch(
-        r"Leader crashes: \d+ ms \(.+\) to \d+ ms \(.+\) of downtime among 5 nodes\.", said["Fault tolerance"]
-    )
-    assert said["Termination"].splitlines() == [
-        "Crash, 10% loss (simulated): all but Raft sometimes ended without agreement.",
-        "Three of five crash: Raft waits for a majority.",
-    ]

@@ -4,7 +4,7 @@
     python -m tests.tools.studies.historic_bugs NAME ...   these, again
 
 Releases are installed into `build/historic-bugs`. What `try --json` printed is stored in
-`results/studies/historic-bugs.json`, from which `make docs` writes the table of bench/docs/studies/historic-bugs.md.
+`results/studies/historic-bugs.json`, from which `make accept` writes the table of bench/docs/studies/historic-bugs.md.
 """
 
 import json

@@ -1,9 +1,5 @@
-"""Keep one snapshot of each kind of text output. Other tests assert on values, so rewording changes only these.
+"""Keep one snapshot of each kind of text output. Other tests assert on values, so rewording changes only these."""
 
-`UPDATE_SNAPSHOTS=1 pytest tests/integration/report/test_snapshots.py` writes them again.
-"""
-
-import os
 from collections.abc import Callable
 from pathlib import Path
 
@@ -17,10 +13,15 @@ from bench.report.plots.latex import caption_figure, format_figure, list_algorit
 from bench.report.plots.paper import tabulate_fault
 from bench.report.plots.render import list_figures
 from bench.report.terminal_summary import summary_table
+from tests.conftest import Expect
 from tests.helpers.fake_runs import PAUSE, grid, make_trial, noticed, read
 from tests.helpers.projected_run import projected_run
 
 SNAPSHOTS = Path(__file__).parent / "snapshots"
+
+
+def strip_lines(text: str) -> str:
+    return "".join(f"{line.rstrip()}\n" for line in text.splitlines())
 
 
 def capture_summary(run: Path) -> str:
@@ -60,10 +61,10 @@ def paper(folder: Path) -> str:
     return "\n".join([figure, table.format_float(), table.tabular])
 
 
+def test_the_summary_of_make_bench_is_as_in_its_snapshot(small_bench: Path, expect: Expect) -> None:
+    expect(SNAPSHOTS / "make_bench.txt", strip_lines(capture_summary(small_bench)))
+
+
 @pytest.mark.parametrize("write", [summary, projected_summary, figure_headings, comparison, paper])
-def test_the_text_is_as_in_its_snapshot(write: Callable[[Path], str], tmp_path: Path) -> None:
-    text = "".join(f"{line.rstrip()}\n" for line in write(tmp_path / "run").splitlines())
-    snapshot = SNAPSHOTS / f"{write.__name__}.txt"
-    if os.environ.get("UPDATE_SNAPSHOTS"):
-        snapshot.write_text(text, encoding="utf-8")
-    assert text == snapshot.read_text(encoding="utf-8")
+def test_the_text_is_as_in_its_snapshot(write: Callable[[Path], str], tmp_path: Path, expect: Expect) -> None:
+    expect(SNAPSHOTS / f"{write.__name__}.txt", strip_lines(write(tmp_path / "run")))
