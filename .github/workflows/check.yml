@@ -19,4 +19,13 @@ jobs:
           python-version: "3.11"
       - run: chmod o+x "$HOME" # some tests give up root, and must still read the checkout
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # lets replicas have network namespaces
-      - run: sudo -E env "PATH=$PATH" .ci/run # root installs the real systems
+      - run: | # root installs the real systems
+          export GATE_ARGS="--junit gate.xml --bench-json counts.json --markdown $GITHUB_STEP_SUMMARY"
+          sudo -E env "PATH=$PATH" .ci/run
+      - uses: actions/upload-artifact@v7
+        if: always()
+        with:
+          name: message-complexity
+          path: |
+            gate.xml
+            counts.json
