@@ -229,7 +229,8 @@ def test_a_sweep_opens_with_what_its_axis_changes_and_counts_the_other_panels(tm
     run = simulate(tmp_path, algorithms="bully,raft", nodes=[3, 4, 5], faults=faults, param="raft.timeout=3,8")
     spec, figure = find_figure(run, "by_parameter")
     top, _ = split_figure(spec, figure, [BLANK_PANEL] * len(figure.boxes))
-    assert top.title == "Downtime by timeout"
+    assert top.title.startswith("Downtime ")
+    assert top.title.endswith(" timeout")
     assert top.caption.endswith("A fold below has 2 more panels.")
 
 

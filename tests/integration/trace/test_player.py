@@ -10,6 +10,7 @@ from PIL import Image
 from bench.runs.storage.reader import read_events, read_rows, stored_events
 from bench.trace.gif import render_gif
 from bench.trace.player import Flight, Playback, PlaybackStep, format_player, make_playback
+from bench.trial.events import EVENT_TEMPLATES, EventKind
 from bench.trial.row import Trial
 from tests import ROOT
 from tests.helpers.traces import BEATS, simulated
@@ -47,12 +48,16 @@ def test_whatever_fails_its_messages_are_those_of_the_row(algorithm: str, fault:
         )
 
 
+def format_epoch(term: int) -> str:
+    return EVENT_TEMPLATES[EventKind.EPOCH].format(term=term)
+
+
 def test_a_step_is_all_that_a_node_does_at_once() -> None:
     play = make_playback(simulated("chang_roberts", 3, "leader-crash"))
     takes_part = {"participant": "yes"}
     assert play.steps[:2] == [
-        PlaybackStep(0, -3.071, "starts; enters election 1; sends Election(id=3) to 2", None, 1, "", takes_part),
-        PlaybackStep(1, -3.071, "starts; enters election 1; sends Election(id=2) to 1", None, 1, "", takes_part),
+        PlaybackStep(0, -3.071, f"starts; {format_epoch(1)}; sends Election(id=3) to 2", None, 1, "", takes_part),
+        PlaybackStep(1, -3.071, f"starts; {format_epoch(1)}; sends Election(id=2) to 1", None, 1, "", takes_part),
     ]
     assert play.flights[0] == Flight(0, 1, 1, 4, 0, "3", False, True)
     assert [step.text for step in play.steps if step.state == "down"] == ["crashes (leader-crash)"]
@@ -86,7 +91,7 @@ def test_a_wait_is_a_step_and_its_timer_runs_down() -> None:
     wait, after = play.steps[place : place + 2]
     name = play.ids[after.node]
     assert wait.text == f"{wait.time:.2f} ms pass: {name} waits for the election timer"
-    assert after.text.startswith("is woken by its election timer; enters election 2")
+    assert after.text.startswith(f"is woken by its election timer; {format_epoch(2)}")
     (timer,) = (it for it in play.timers if it.node == after.node and it.begin < place + 1 < it.end)
     assert (timer.name, timer.due, timer.end) == ("election", after.time, place + 2)
 
@@ -102,8 +107,8 @@ def test_all_that_wait_for_the_same_are_named() -> None:
 def test_a_heartbeat_is_told_if_its_node_does_more_than_answer() -> None:
     play = make_playback(simulated("raft", 5, "partition:leader-alone,for=40ms"))
     old = next(step.node for step in play.steps if step.leader == play.ids[step.node])
-    (hears,) = (step for step in play.steps if step.node == old and "enters election 2" in step.text)
-    assert re.match(r"gets (Appended|Heartbeat)\(term=2\) from \d; enters election 2", hears.text)
+    (hears,) = (step for step in play.steps if step.node == old and format_epoch(2) in step.text)
+    assert re.match(rf"gets (Appended|Heartbeat)\(term=2\) from \d; {format_epoch(2)}", hears.text)
 
 
 def test_a_reader_can_jump_to_what_matters() -> None:
