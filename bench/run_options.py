@@ -195,7 +195,7 @@ RUN_OPTIONS = {
         Role.CELL,
         Flag(
             "--param",
-            "Set a parameter, such as raft.timeout=50ms,100ms. May be repeated.",
+            "Set a parameter of an algorithm, such as raft.timeout=50ms,100ms. May be repeated.",
             "repeated",
             "NAME=VALUE",
         ),
