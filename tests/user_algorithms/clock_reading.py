@@ -1,6 +1,8 @@
 """Elections that read a clock of Python's."""
 
 import time
+from contextlib import contextmanager
+from dataclasses import dataclass, field
 
 from tests.user_algorithms.costly import Greeting
 
@@ -18,3 +20,42 @@ class ReadsRealTimeById(Greeting):
 class ReadsCpuTime(Greeting):
     def prepare(self):
         self.used = time.process_time(), time.clock_gettime(time.CLOCK_THREAD_CPUTIME_ID)
+
+
+class Deadline:
+    def has_passed(self):
+        return time.time() > 0
+
+
+DEADLINE = Deadline()
+
+
+@dataclass
+class Stamp:
+    at: float = field(default_factory=time.monotonic)
+
+
+@contextmanager
+def stopwatch():
+    yield time.perf_counter()
+
+
+class UsesInstance(Greeting):
+    def prepare(self):
+        DEADLINE.has_passed()
+
+
+class UsesDataclass(Greeting):
+    def prepare(self):
+        Stamp()
+
+
+class UsesDecorated(Greeting):
+    def prepare(self):
+        with stopwatch():
+            pass
+
+
+class UsesDefault(Greeting):
+    def prepare(self, clock=time.monotonic):
+        clock()

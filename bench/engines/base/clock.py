@@ -34,10 +34,10 @@ def explain_real_time(algorithm: str) -> str | None:
     """Return where an algorithm reads the real time, which the virtual clock skips, or None."""
     if not is_users_code(algorithm) or is_program(algorithm):
         return None
-    from bench.trial.guards.detect_nondeterminism import find_real_time  # most runs need none
+    from bench.trial.guards.real_time import find_real_time  # most runs need none
 
     use = find_real_time(find_algorithm(algorithm))
-    return use and f"its code reads the real time with {use.name} ({use.place})"
+    return use and f"the algorithm reads the real time ({use.place})"
 
 
 def counts_only_cpu_time() -> bool:

@@ -189,7 +189,8 @@ def describe_unmeasured(
 def describe_other_clock(cells: set[CellKey], shared: set[CellKey]) -> Iterator[str]:
     if cells:
         where = f"{len(cells)} of {len(shared)} cells"
-        yield f"the clocks differ, so only counts and outcomes are compared in {where}"
+        hint = "for times, give both runs the same --clock"
+        yield f"the clocks differ, so only counts and outcomes are compared in {where}; {hint}"
 
 
 def describe_lacking_kinds(*runs: Results) -> Iterator[Omission]:

@@ -12,7 +12,7 @@ import warnings
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dis import get_instructions
 from types import CodeType, FunctionType, ModuleType
-from typing import Any, NamedTuple
+from typing import Any
 from zlib import crc32
 
 from algorithms.model import Node, Position
@@ -20,7 +20,6 @@ from bench.errors import UnrepeatableWarning
 from bench.trial.guards.forbid_shared_state import find_functions, list_own_classes
 from bench.trial.loader.user_modules import package_of
 
-CPU_CLOCKS: set[Any] = {time.process_time, time.process_time_ns}
 REAL_TIME_CLOCKS: set[Any] = {
     time.time,
     time.time_ns,
@@ -33,9 +32,7 @@ REAL_TIME_CLOCKS: set[Any] = {
     datetime.datetime.today,
     datetime.date.today,
 }
-CLOCKS = REAL_TIME_CLOCKS | CPU_CLOCKS
-# Arguments of `time.clock_gettime`, which also reads CPU clocks
-REAL_TIME_IDS = ("CLOCK_MONOTONIC", "CLOCK_MONOTONIC_RAW", "CLOCK_REALTIME", "CLOCK_BOOTTIME")
+CLOCKS = REAL_TIME_CLOCKS | {time.process_time, time.process_time_ns}
 RANDOM_SOURCES: set[Any] = {
     os.urandom,
     uuid.uuid1,
@@ -82,33 +79,6 @@ def find_uses(function: FunctionType, code: CodeType) -> Iterator[tuple[Any, str
             yield from find_uses(function, inner)
 
 
-class GlobalUse(NamedTuple):
-    """One place at which an algorithm reads a global name."""
-
-    value: Any
-    name: str
-    place: str  # its file and line
-
-
-def list_uses(node_class: type[Node]) -> Iterator[GlobalUse]:
-    """Yield the globals that a user's class reads, in its methods and the functions they call."""
-    own = list_own_classes(node_class)
-    packages = {package_of(kind.__module__) for kind in own}
-    for function in find_functions(own, packages):
-        file = os.path.basename(function.__code__.co_filename)
-        for value, name, line in find_uses(function, function.__code__):
-            yield GlobalUse(value, name, f"{file}, line {line}")
-
-
-def find_real_time(node_class: type[Node]) -> GlobalUse | None:
-    """Return a place at which a user's class reads the real time, if there is one."""
-    for use in list_uses(node_class):
-        is_function = callable(use.value) and isinstance(use.value, Hashable)
-        if (is_function and use.value in REAL_TIME_CLOCKS) or use.name.endswith(REAL_TIME_IDS):
-            return use
-    return None
-
-
 def seeded_alternative(value: Any, name: str) -> str | None:
     """Suggest a seeded replacement for a value, or return None if it needs none."""
     if not callable(value) or not isinstance(value, Hashable):
@@ -145,12 +115,15 @@ def check_determinism(node_class: type[Node]) -> list[Any]:
     """
     own = list_own_classes(node_class)
     rngs = [value for kind in own for value in vars(kind).values() if is_rng(value)]
-    for value, name, place in list_uses(node_class):
-        rngs += filter(is_rng, (value, getattr(value, "__self__", None)))
-        hint = seeded_alternative(value, name)
-        if hint:
-            what = f"{name} may give other results with the same seed"
-            warnings.warn(f"{place}: {what}; {hint}", UnrepeatableWarning, 2)
+    packages = {package_of(kind.__module__) for kind in own}
+    for function in find_functions(own, packages):
+        file = os.path.basename(function.__code__.co_filename)
+        for value, name, line in find_uses(function, function.__code__):
+            rngs += filter(is_rng, (value, getattr(value, "__self__", None)))
+            hint = seeded_alternative(value, name)
+            if hint:
+                what = f"{name} may give other results with the same seed"
+                warnings.warn(f"{file}, line {line}: {what}; {hint}", UnrepeatableWarning, 2)
     return list({id(one): one for one in rngs}.values())
 
 

@@ -97,3 +97,8 @@ def test_a_run_resumes_on_its_own_clock():
 def test_only_the_whole_profile_checks_its_clock(flags):
     settings = choose_settings({"algorithms": "ring"} | flags, "default")
     assert any(grid.check_clock for grid in settings.grids) == (not flags)
+
+
+@pytest.mark.parametrize("name", ["UsesInstance", "UsesDataclass", "UsesDecorated", "UsesDefault"])
+def test_the_real_time_is_also_found_behind_other_code(name):
+    assert choose(algorithms=f"tests.user_algorithms.clock_reading:{name}").clock == "wall"
