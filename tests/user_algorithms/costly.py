@@ -2,9 +2,11 @@
 
 import hashlib
 import os
+import shlex
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from time import sleep
@@ -13,6 +15,7 @@ from algorithms.model import Message, Model, Node
 
 WORK_S = 0.03
 LONG_WORK_S = 0.9
+WORKING_PROGRAM = (sys.executable, "-I", "-S", "-c", f"import time\nwhile time.process_time() < {WORK_S}: pass")
 
 
 def work(seconds):
@@ -88,8 +91,29 @@ class WorkingLongInThread(Greeting):
 
 class WorkingInChild(Greeting):
     def prepare(self):
-        program = f"import time\nwhile time.process_time() < {WORK_S}: pass"
-        subprocess.run([sys.executable, "-I", "-S", "-c", program], check=True, timeout=60)
+        subprocess.run(WORKING_PROGRAM, check=True, timeout=60)
+
+
+class WorkingInGrandchild(Greeting):
+    def prepare(self):
+        subprocess.run(["sh", "-c", f"{shlex.join(WORKING_PROGRAM)}; exit"], check=True)
+
+
+class PollingChild(Greeting):
+    def prepare(self):
+        child = subprocess.Popen(WORKING_PROGRAM)
+        while child.poll() is None:
+            time.sleep(0.001)
+
+
+class SleepingInChild(Greeting):
+    def prepare(self):
+        subprocess.run(["sleep", str(5 * WORK_S)], check=True)
+
+
+class WaitingInThread(Greeting):
+    def prepare(self):
+        in_thread(threading.Event().wait, 5 * WORK_S)
 
 
 class SleepingBesideThread(Greeting):

@@ -12,11 +12,12 @@ class CoreWaits(NamedTuple):
 
     total_ns: int = 0
     times: int = 0
+    cpu_ns: int = 0  # that it has used in between
 
     @classmethod
     def parse(cls, statistics: bytes) -> "CoreWaits":
-        _, total, times = statistics.split()
-        return cls(int(total), int(times))
+        cpu, total, times = statistics.split()
+        return cls(int(total), int(times), int(cpu))
 
 
 def read_core_waits(thread: int | str) -> CoreWaits:

@@ -1,8 +1,8 @@
 """Tell the time that a process works or blocks from the time that it waits for a core.
 
 A *helper* is another thread of the process, or a child process. While a thread waits for a helper,
-it also waits for that helper to get a core, and the kernel keeps no record of this once the helper
-has ended. So a helper costs its CPU time, and the wait for it costs nothing.
+it also waits for that helper to get a core. So a helper costs its CPU time, and the helper's wait
+for a core is taken off the time for which the thread was blocked.
 """
 
 import os
@@ -13,13 +13,17 @@ from contextlib import suppress
 from functools import cache
 
 from bench._support.host.core_waits import SCHEDULER_STATISTICS, CoreWaits
+from bench._support.host.helper_hooks import HELPERS
 from bench._support.host.platforms import IS_LINUX
-from bench._support.host.timed_sleep import TimedSleep
 
 # A shorter time off the CPU is not examined: the two clocks are not read at the same instant
 MIN_BLOCKED_NS = 20_000
 MIN_FROZEN_NS = 1_000_000  # nor is a shorter time on the CPU, which is less than a tick
 MIN_HELPED_NS = 5000  # some of the clocks of helpers count whole microseconds
+# A helper uses some CPU time after its last reading. Any more shows a helper whose waits are
+# unknown, such as the child of a child
+MAX_UNSEEN_NS = 500_000
+MAX_UNSEEN_FRACTION = 0.1
 # Linux's CPUCLOCK_PROF of the calling thread: its CPU time as the timer interrupt has sampled it
 SAMPLED_CPU_CLOCK = -4
 
@@ -83,7 +87,7 @@ class WorkMeter:
 
     def restart(self) -> None:
         """Leave out the time since the last lap."""
-        TimedSleep.total_ns = 0
+        HELPERS.restart()
         self.blockings = count_blockings()
         self.sampled = time.clock_gettime_ns(SAMPLED_CPU_CLOCK) if self.tick else 0
         self.waited = self.read_waited()
@@ -91,6 +95,8 @@ class WorkMeter:
         # between the readings is never taken for a helper's
         own = time.thread_time_ns()
         self.helpers = time.process_time_ns() - own + read_children_ns()
+        has_had_helpers = self.helpers > MIN_BLOCKED_NS
+        self.helper_waits = HELPERS.read_helpers() if has_had_helpers else {}
         self.wall = time.monotonic_ns()
         self.cpu = time.thread_time_ns()
 
@@ -112,8 +118,8 @@ class WorkMeter:
             self.on_freeze()
         blocked = self.measure_blocked(off_cpu)
         helped = self.measure_helpers()
-        if helped:  # any other time may have been a helper's wait for a core
-            blocked = min(max(0, blocked - helped), TimedSleep.total_ns or 0)
+        if helped:
+            blocked = self.discount_helpers(blocked, helped)
         self.restart()
         return worked + helped + blocked
 
@@ -143,6 +149,19 @@ class WorkMeter:
         helpers = read_children_ns() + time.process_time_ns() - time.thread_time_ns()
         helped = helpers - self.helpers
         return helped if helped >= MIN_HELPED_NS else 0
+
+    def discount_helpers(self, blocked: int, helped: int) -> int:
+        """Return how many `blocked` ns were no wait for helpers that ran, or waited for a core."""
+        seen = waited = 0
+        for helper, now in HELPERS.read_helpers().items():
+            before = self.helper_waits.get(helper, CoreWaits())
+            seen += now.cpu_ns - before.cpu_ns
+            waited += now.total_ns - before.total_ns
+        rest = max(0, blocked - helped)
+        # Helpers may wait at the same time, or during a sleep, so their sum may be too much
+        certain = min(rest, HELPERS.slept_ns)
+        is_known = helped - seen <= max(MAX_UNSEEN_NS, MAX_UNSEEN_FRACTION * helped)
+        return max(certain, rest - waited) if is_known else certain
 
     def read_waited(self) -> int:
         if self.statistics is None:

@@ -6,7 +6,8 @@ from types import SimpleNamespace
 import pytest
 
 from bench._support.host import work_meter
-from bench._support.host.timed_sleep import TimedSleep
+from bench._support.host.core_waits import CoreWaits
+from bench._support.host.helper_hooks import HelperLog
 
 MS = 1_000_000
 
@@ -32,7 +33,8 @@ def meter(monkeypatch, freezes):
     monkeypatch.setattr(work_meter, "count_blockings", lambda: counters["blockings"])
     monkeypatch.setattr(work_meter, "read_children_ns", lambda: counters["children"] * MS)
     monkeypatch.setattr(work_meter.WorkMeter, "read_waited", lambda _: counters["waited"] * MS)
-    monkeypatch.setattr(TimedSleep, "total_ns", None)
+    monkeypatch.setattr(work_meter, "HELPERS", HelperLog())
+    monkeypatch.setattr(HelperLog, "read_helpers", lambda log: dict(log.ended))
     meter = work_meter.WorkMeter(lambda: freezes.append(1))
     meter.counters = counters
     yield meter
@@ -44,10 +46,12 @@ def meter(monkeypatch, freezes):
 def measure(meter):
     """Return the length (ms) of a lap in which the kernel's counters grow by so many ms."""
 
-    def lap(is_excused=False, slept=0, **growth):
+    def lap(is_excused=False, slept=0, seen=(0, 0), **growth):
         if is_excused:
             meter.excuse()
-        TimedSleep.total_ns += slept * MS
+        cpu, waited = seen  # of a helper whose statistics are known
+        work_meter.HELPERS.ended[1] = CoreWaits(waited * MS, 1, cpu * MS)
+        work_meter.HELPERS.slept_ns += slept * MS
         for name, amount in growth.items():
             meter.counters[name] += amount
         return meter.lap() / MS
@@ -75,6 +79,12 @@ def test_a_helper_costs_its_cpu_time_and_not_its_wait_for_a_core(measure, helper
     assert measure(wall=500, cpu=1, blockings=2, slept=30, **{helper: 10}) == 41
     assert measure(wall=31, cpu=1, blockings=1, slept=30, **{helper: 10}) == 31  # it worked during the sleep
     assert measure(wall=21, cpu=1, blockings=1) == 21
+
+
+def test_all_other_blocking_counts_if_the_waits_of_the_helpers_are_known(measure):
+    assert measure(wall=101, cpu=1, threads=10, seen=(10, 40), blockings=1) == 61
+    assert measure(wall=101, cpu=1, threads=10, seen=(10, 400), slept=30, blockings=1) == 41
+    assert measure(wall=101, cpu=1, children=10, seen=(2, 40), blockings=1) == 11
 
 
 def test_where_sleep_cannot_be_told_from_a_wait_only_cpu_time_counts(meter, measure):

@@ -18,8 +18,8 @@ from typing import assert_never
 import msgspec
 
 from bench._support.host.fork import die_with_parent
+from bench._support.host.helper_hooks import install_hooks
 from bench._support.host.node_capacity import read_descriptor_limit
-from bench._support.host.timed_sleep import time_blocking_calls
 from bench.engines.processes.control.interactive_trial import InteractiveTrialRunner, decode_request
 from bench.engines.processes.control.local_nodes import LocalNodes
 from bench.engines.processes.control.nodes import TrialAbortedError
@@ -136,6 +136,8 @@ class Launcher:
             self.stop()
             # Not before the first nodes: there is no garbage then, and looking for it takes 7 ms
             gc.collect()
+        if request.origins:
+            install_hooks()  # before a user's module imports those functions
         adopt(request.origins)
         for name in request.algorithms:
             get_codec(name)
@@ -170,7 +172,6 @@ def prepare_process() -> Connection:
     signal.signal(signal.SIGALRM, check_main_thread)
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (read_descriptor_limit(), hard))
-    time_blocking_calls()  # before any algorithm is imported
     warm_up_interpreter()
     gc.enable()
     return Connection(descriptor)

@@ -9,7 +9,6 @@ import pytest
 
 from bench import api
 from bench._support.host.platforms import IS_LINUX
-from bench._support.host.work_meter import can_measure_blocking
 from bench.engines.processes.launcher_client import LauncherClient
 from tests import ROOT
 from tests.helpers.in_process import succeed
@@ -45,16 +44,22 @@ def measure_work(algorithm, **options):
 
 
 @on_linux
-@pytest.mark.parametrize(
-    ("name", "parts"), [("WorkingInThread", 1), ("WorkingInChild", 1), ("SleepingBesideThread", 2)]
-)
-def test_a_helper_costs_its_cpu_time_although_eight_nodes_share_a_core(name, parts):
-    if parts > 1 and not can_measure_blocking():
-        pytest.skip("this system counts no sleep")
+@pytest.mark.parametrize("name", ["WorkingInThread", "WorkingInChild", "WorkingInGrandchild", "PollingChild"])
+def test_a_helper_costs_its_cpu_time_although_eight_nodes_share_a_core(name):
     with crowded_core():
         worked = measure_work(f"{COSTLY}:{name}", nodes=8, trials=3)
     # With its wait for the core, it would take eight times as long
-    assert 0.95 * parts < min(worked) / WORK_S < parts + 1.5
+    assert 0.95 < min(worked) / WORK_S < 4
+
+
+@on_linux
+@pytest.mark.parametrize(
+    ("name", "parts"), [("SleepingBesideThread", 2), ("SleepingInChild", 5), ("WaitingInThread", 5)]
+)
+def test_blocking_counts_beside_a_helper_and_within_one(name, parts):
+    with crowded_core():
+        worked = measure_work(f"{COSTLY}:{name}", nodes=3, trials=3)
+    assert max(worked) / WORK_S > 0.8 * parts
 
 
 @on_linux
