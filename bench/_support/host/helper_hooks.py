@@ -110,7 +110,7 @@ def hook_children() -> None:
         return real_waitpid(pid, options)
 
     def poll(child: "subprocess.Popen[Any]") -> int | None:
-        HELPERS.note_child(child.pid, os.WNOHANG)  # type: ignore[attr-defined, unused-ignore]
+        HELPERS.note_child(child.pid, os.WNOHANG)
         return real_poll(child)
 
     os.waitpid = waitpid
