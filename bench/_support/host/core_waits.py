@@ -14,11 +14,6 @@ class CoreWaits(NamedTuple):
     times: int = 0
     cpu_ns: int = 0  # that it has used in between
 
-    @classmethod
-    def parse(cls, statistics: bytes) -> "CoreWaits":
-        cpu, total, times = statistics.split()
-        return cls(int(total), int(times), int(cpu))
-
 
 def read_core_waits(thread: int | str) -> CoreWaits:
     """Return the waits of a thread so far; none if the system does not tell.
@@ -27,9 +22,10 @@ def read_core_waits(thread: int | str) -> CoreWaits:
     """
     try:
         with open(SCHEDULER_STATISTICS.format(thread), "rb") as file:
-            return CoreWaits.parse(file.read())
+            cpu, total, times = map(int, file.read().split())
     except OSError:
         return CoreWaits()
+    return CoreWaits(total, times, cpu)
 
 
 def list_threads(pid: int) -> list[int]:

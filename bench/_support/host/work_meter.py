@@ -72,11 +72,15 @@ def can_measure_blocking() -> bool:
 class WorkMeter:
     """Measures what this thread would take on a core of its own: CPU time, sleep and I/O.
 
-    `on_freeze` is called after a lap whose CPU time may include a freeze of the machine.
+    `on_freeze` is called after a lap whose CPU time may include a freeze of the machine. Unless
+    it `has_helpers`, it does not look for any, which takes 2.5 of 6.4 µs a restart [measured].
     """
 
-    def __init__(self, on_freeze: Callable[[], None] = lambda: None) -> None:
+    def __init__(
+        self, on_freeze: Callable[[], None] = lambda: None, has_helpers: bool = True
+    ) -> None:
         self.on_freeze = on_freeze
+        self.has_helpers = has_helpers
         self.excused_at = 0
         self.tick = read_tick_ns()
         self.counts_blocking = can_measure_blocking()
@@ -87,18 +91,22 @@ class WorkMeter:
 
     def restart(self) -> None:
         """Leave out the time since the last lap."""
-        HELPERS.restart()
+        if self.has_helpers:
+            self.restart_helpers()
         self.blockings = count_blockings()
         self.sampled = time.clock_gettime_ns(SAMPLED_CPU_CLOCK) if self.tick else 0
         self.waited = self.read_waited()
+        self.wall = time.monotonic_ns()
+        self.cpu = time.thread_time_ns()
+
+    def restart_helpers(self) -> None:
+        HELPERS.restart()
         # This thread's clock is read first here and last in `measure_helpers`, so that the time
         # between the readings is never taken for a helper's
         own = time.thread_time_ns()
         self.helpers = time.process_time_ns() - own + read_children_ns()
         has_had_helpers = self.helpers > MIN_BLOCKED_NS
         self.helper_waits = HELPERS.read_helpers() if has_had_helpers else {}
-        self.wall = time.monotonic_ns()
-        self.cpu = time.thread_time_ns()
 
     def excuse(self) -> None:
         """Count only the CPU time of the current lap, whatever has blocked in it."""
@@ -117,7 +125,7 @@ class WorkMeter:
         if self.suspects_freeze(worked):
             self.on_freeze()
         blocked = self.measure_blocked(off_cpu)
-        helped = self.measure_helpers()
+        helped = self.measure_helpers() if self.has_helpers else 0
         if helped:
             blocked = self.discount_helpers(blocked, helped)
         self.restart()
@@ -166,7 +174,8 @@ class WorkMeter:
     def read_waited(self) -> int:
         if self.statistics is None:
             return 0
-        return CoreWaits.parse(os.pread(self.statistics, 100, 0)).total_ns
+        _, total, _ = os.pread(self.statistics, 100, 0).split()
+        return int(total)
 
 
 class FixedCostMeter(WorkMeter):

@@ -168,7 +168,8 @@ class TrialScheduler:
         """Run virtual trials, the largest first, on all cores and within the memory."""
         if not trials:
             return
-        planned = sorted(trials, key=lambda it: -it.scenario.n)
+        # A first election after a crash would need a warm-up, which the others have in their set-up
+        planned = sorted(trials, key=lambda it: (-it.scenario.n, it.scenario.plan.settled))
         scenarios = [one.scenario for one in planned]
         # One cluster can use several cores. With a third on two cores, 286 trials took 9% longer
         most = count_cores()

@@ -54,6 +54,7 @@ class VirtualNodes(LocalNodes):
 
     def __init__(self, request: Open, parent: Connection) -> None:
         self.fixed_cost_ns = request.fixed_cost_ns
+        self.has_users_code = bool(request.origins)  # the catalogue starts no thread or child
         # One node at a time also fixes the order of the frames in an inbox
         self.max_running = MAX_RUNNING if self.fixed_cost_ns is None else 1
         self.turns = Turns(request.n)
@@ -84,18 +85,21 @@ class VirtualNodes(LocalNodes):
     def make_worker(self, position: Position) -> Worker:
         self.close_other_pipes(position, self.turns.writer)
         inbox = self.inboxes[position]
-        cost = self.fixed_cost_ns
-        freezes = self.memory.column(shm.FREEZES)
-
-        def count_freeze() -> None:
-            freezes[position] += 1
-
-        self.meter = WorkMeter(count_freeze) if cost is None else FixedCostMeter(cost)
+        self.meter = self.make_meter(position)
         clock = VirtualClock(position, inbox, self.turns, self.meter)
         self.memory.clock = clock.now
         io = pipe_frames.FrameIO(clock.read, clock.write)
         with clock.setting_up():
             return Worker(position, inbox, self.outboxes, self.memory, self.claim[0], io, clock)
+
+    def make_meter(self, position: Position) -> WorkMeter:
+        if self.fixed_cost_ns is not None:
+            return FixedCostMeter(self.fixed_cost_ns)
+
+        def count_freeze() -> None:
+            self.memory.words_of(position)[shm.FREEZES] += 1
+
+        return WorkMeter(count_freeze, has_helpers=self.has_users_code)
 
     def on_continue(self, worker: Worker) -> None:
         self.meter.excuse()  # Ctrl-Z may have stopped the node within a handler
