@@ -174,6 +174,20 @@ class Announcing(Greeting):
         self.elect(msg.id)
 
 
+class Reallocating(Greeting):
+    """Fails if the memory that it has just freed costs page faults again."""
+
+    def prepare(self):
+        import resource  # which Windows lacks
+
+        for _ in range(3):
+            before = resource.getrusage(resource.RUSAGE_SELF).ru_minflt
+            pieces = [b"x" * size for size in [50_000] * 60]
+            del pieces
+        faults = resource.getrusage(resource.RUSAGE_SELF).ru_minflt - before
+        assert faults < 100, f"{faults} page faults"
+
+
 class Hanging(Greeting):
     def prepare(self):
         time.sleep(600)

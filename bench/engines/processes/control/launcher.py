@@ -21,7 +21,7 @@ from bench._support.host.fork import die_with_parent
 from bench._support.host.helper_hooks import install_hooks
 from bench._support.host.node_capacity import read_descriptor_limit
 from bench.engines.processes.control.interactive_trial import InteractiveTrialRunner, decode_request
-from bench.engines.processes.control.local_nodes import LocalNodes
+from bench.engines.processes.control.local_nodes import MAX_RSS_GROWTH_KB, LocalNodes
 from bench.engines.processes.control.nodes import TrialAbortedError
 from bench.engines.processes.control.trial_repeater import TrialRepeater
 from bench.engines.processes.control.virtual_nodes import VirtualNodes
@@ -52,6 +52,17 @@ from bench.trial.scenario import Scenario
 # forks the nodes: then they share the memory with what was learnt. Otherwise each node learns it
 # again. With this, each of 100 nodes had 90 memory pages less of its own, and a run of one election
 # took a tenth less time [measured].
+
+
+def warm_up_allocator() -> None:
+    """Let the nodes reuse freed memory, as a process that has run for long does.
+
+    glibc keeps up to twice the largest block that was ever freed (see `M_MMAP_THRESHOLD` in
+    mallopt(3)). So earlier trials would decide whether each copy of a large message pays for new
+    pages: the same broadcast of 500 kB to 15 nodes took either 15 or 28 ms [measured].
+    """
+    block = bytes(1000 * MAX_RSS_GROWTH_KB)  # a node that uses a larger one is replaced
+    del block
 
 
 def warm_up_interpreter(times: int = 10) -> None:
@@ -172,6 +183,7 @@ def prepare_process() -> Connection:
     signal.signal(signal.SIGALRM, check_main_thread)
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (read_descriptor_limit(), hard))
+    warm_up_allocator()
     warm_up_interpreter()
     gc.enable()
     return Connection(descriptor)

@@ -1,6 +1,7 @@
 """On the virtual clock, a node is charged for its own work, whatever else the machine and the run do."""
 
 import os
+import platform
 import subprocess
 import sys
 from contextlib import ExitStack, contextmanager
@@ -85,6 +86,11 @@ def test_no_trial_gets_the_cold_processes_that_another_algorithm_leaves(clock, t
     assert cpu_s[algorithms[1]] < 10 * WORK_S  # which the first use takes in each process
     rss_kb = trials.groupby("algorithm")["max_rss_kb"].max()
     assert rss_kb[algorithms[0]] - rss_kb[algorithms[1]] == pytest.approx(8000, rel=0.3)
+
+
+@pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="other allocators have other rules")
+def test_freed_memory_is_reused_whatever_the_heap_held_before():
+    assert measure_work(f"{COSTLY}:Reallocating", nodes=2)
 
 
 @pytest.mark.skipif(not IS_LINUX, reason="only Linux samples CPU time, and so shows a freeze")
