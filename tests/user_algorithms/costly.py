@@ -69,6 +69,14 @@ class Working(Greeting):
         work(WORK_S)
 
 
+class WorkingAlone(Greeting):
+    """Only the highest id works, so no other node's work hides that some is missing."""
+
+    def prepare(self):
+        if self.id > max(self.ports):
+            work(WORK_S)
+
+
 class Sleeping(Greeting):
     def prepare(self):
         time.sleep(WORK_S)
@@ -155,8 +163,9 @@ class SlowAtFirst(Greeting):
     """The first use in each process takes long, as that of an import does."""
 
     def prepare(self):
-        if "SLOW_AT_FIRST" not in os.environ:
-            os.environ["SLOW_AT_FIRST"] = "done"
+        pid = str(os.getpid())  # since the nodes inherit the variable from the command's own first use
+        if os.environ.get("SLOW_AT_FIRST") != pid:
+            os.environ["SLOW_AT_FIRST"] = pid
             work(10 * WORK_S)
 
 

@@ -66,7 +66,7 @@ def test_blocking_counts_beside_a_helper_and_within_one(name, parts):
 @on_linux
 def test_no_work_is_dropped_beside_busy_programs():
     with crowded_core(busy_programs=3):
-        assert min(measure_work(f"{COSTLY}:Working", nodes=2, trials=8)) >= WORK_S
+        assert min(measure_work(f"{COSTLY}:WorkingAlone", nodes=2, trials=30)) >= WORK_S
 
 
 @on_linux
@@ -77,6 +77,7 @@ def test_handlers_that_wait_for_a_core_do_not_hang(name):
 
 
 @pytest.mark.parametrize("clock", ["virtual", "wall"])
+@pytest.mark.filterwarnings("ignore::bench.errors.UnrepeatableWarning")
 def test_no_trial_gets_the_cold_processes_that_another_algorithm_leaves(clock, tmp_path):
     algorithms = [f"{COSTLY}:Hungry", f"{COSTLY}:SlowAtFirst"]
     options = f"-n 3 -f none -t 6 --latency 1ms --delta 1s --clock {clock} --no-report"
