@@ -42,7 +42,7 @@ def stopwatch():
 
 class UsesInstance(Greeting):
     def prepare(self):
-        DEADLINE.has_passed()
+        _ = DEADLINE.has_passed()
 
 
 class UsesDataclass(Greeting):
