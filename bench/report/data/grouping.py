@@ -146,7 +146,7 @@ class Variant:
             label = f"{named.label} [{join_parameters(others)}]" if others else named.label
         else:
             label = self._join(self.own_label or algorithm_label(self.algorithm))
-        return f"{label} ({self.clock} clock)" if self.clock else label
+        return f"{label} · {self.clock} clock" if self.clock else label
 
 
 @dataclass(frozen=True)

@@ -71,7 +71,7 @@ def test_an_algorithm_on_the_wall_clock_stands_beside_the_others_and_each_names_
     run = api.read(tmp_path / "run")
     assert set(run.trials["fault"]) == {"none"}
     labels = {run.textbook.variant(name).label for name in run.textbook.algorithms}
-    assert labels == {"ReadsRealTime (wall clock)", "Ring (virtual clock)"}
+    assert labels == {"ReadsRealTime · wall clock", "Ring · virtual clock"}
 
 
 def test_a_merge_has_the_load_of_its_run_on_the_wall_clock(virtual, wall, tmp_path):
