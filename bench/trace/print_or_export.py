@@ -7,6 +7,7 @@ import click
 from bench._support.atomic_write import replace_file
 from bench._support.plural import pluralize
 from bench.errors import BadInputError
+from bench.trace.causes import list_causes
 from bench.trace.exports import format_perfetto, format_shiviz
 from bench.trace.narration import describe_without_heartbeats, group_violations
 from bench.trial.events import LINK_EVENTS, MESSAGE_EVENTS, Log
@@ -28,7 +29,8 @@ def format_trace(log: Log) -> str:
     """Return a trial as text, one line per event.
 
     A line has the time in ms since the measured interval began, the node, the event and the
-    message's identifier. Heartbeats are left out, but not their effects.
+    message's identifier. Heartbeats are left out, but not their effects. The critical path and
+    the messages by type follow.
     """
     scenario = log.scenario
     end = f"elected {log.leader}"
@@ -57,7 +59,7 @@ def format_trace(log: Log) -> str:
             which = f"  [{scenario.ids[source]}#{number}]"
         lines.append(f"{time:14.6f}  {name:{width}}  {words}{which}")
         lines += [f"{'':14}  {wrong}" for wrong in violations.get(id(event), ())]
-    return "\n".join([*lines, *_list_closing_lines(log)]) + "\n"
+    return "\n".join([*lines, *_list_closing_lines(log), *list_causes(log)]) + "\n"
 
 
 def _list_closing_lines(log: Log) -> list[str]:

@@ -7,7 +7,8 @@ this module and no engine.
 
 Format history
     1  first version; `work` came later, and is 0 in older logs. So did `links`, which
-       `_add_links` works out for them. Older logs count their violations, but lack `wrong_steps`
+       `_add_links` works out for them. Older logs count their violations, but lack `wrong_steps`.
+       They also lack `late`, `disk`, `duration`, `set_by`, `by_majority` and `observed_until`
 """
 
 import gzip
@@ -21,10 +22,13 @@ from typing import Any
 
 import msgspec
 
+from algorithms import ALGORITHMS
 from algorithms.model import Id, Message, Position
 from algorithms.theorem import Topology
 from bench._support.plural import pluralize
+from bench.trial.availability import elects_by_majority
 from bench.trial.execution_record import (
+    QUALIFIED_NAMES,
     Conflict,
     EventKind,
     Execution,
@@ -33,6 +37,7 @@ from bench.trial.execution_record import (
     classify,
     name_kinds,
 )
+from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.faults.catalogue import partition_of
 from bench.trial.faults.partitions import resolve_links
 from bench.trial.faults.plan import Cut, Leader
@@ -95,6 +100,11 @@ class Event(msgspec.Struct, array_like=True):
     # Time (ns) that the handler had already run when it did this; of a resume, that of catching up
     work: int = 0
     links: Links = ()  # that a fault cut or degraded
+    # How long (ns) a message or a timer had been due when its node got to it; None if unknown
+    late: int | None = None
+    disk: int = 0  # how long (ns) a sent message waited for a write to stable storage
+    duration: int | None = None  # of a timer (ns), from when it was set until it was due
+    set_by: int | None = None  # index of the event whose handler set a timer
 
     @classmethod
     def of_fault(cls, fired: FiredFault) -> "Event":
@@ -107,6 +117,17 @@ class Event(msgspec.Struct, array_like=True):
         """Return the source and sequence number that identify the event's message."""
         source = self.peer if self.what == EventKind.RECEIVE else self.node
         return source, self.sequence
+
+    @property
+    def is_step(self) -> bool:
+        """Return whether a node begins to handle something, to which it may then react."""
+        is_fault = self.what in FAULT_EVENTS and self.what != EventKind.RECOVER
+        return not is_fault and self.what not in REACTION_EVENTS
+
+    @property
+    def effect_time(self) -> int:
+        """Return when (ns) it took effect: after the work that its handler had done by then."""
+        return self.time + self.work
 
     @property
     def kind(self) -> str:
@@ -164,6 +185,9 @@ class Log(msgspec.Struct, kw_only=True):
     # Of the algorithm's model. Older logs do not say, and their rows took all nodes for linked
     topology: Topology = "complete"
     is_deadlock: bool = False  # as of the row
+    # Whether a quorum is a majority of all nodes, and not of the live ones; older logs do not say
+    by_majority: bool | None = None
+    observed_until: int | None = None  # where the row's downtime stops counting (ns), if known
     error: str = ""  # that ended the trial, with its node named by id
     wrong_steps: list[WrongStep] = []  # one for each violation whose event was kept, in order
     # State changes by event index, or None if they were not computed
@@ -224,6 +248,25 @@ class Log(msgspec.Struct, kw_only=True):
     def settled(self) -> bool:
         """Return whether all nodes agreed on a leader before the measured interval began."""
         return any(fault.form.settled for fault in self.scenario.faults)
+
+    @property
+    def elects_by_majority(self) -> bool:
+        """Return `by_majority`, or for an older log what the catalogue says of its algorithm."""
+        if self.by_majority is not None:
+            return self.by_majority
+        known = ALGORITHMS.get(self.scenario.algorithm)
+        return known is not None and known.model.failures == "minority"
+
+    @property
+    def has_own_heartbeats(self) -> bool:
+        """Return whether the algorithm has periodic messages, and so detects faults itself."""
+        periodic = {kind for kind, it in self.classes.items() if it == "detector"}
+        return bool(periodic - {self.name_kind(Heartbeat), self.name_kind(Suspicion)})
+
+    def name_kind(self, kind: type[Message]) -> str:
+        """Return the name that one of the suite's own messages has in this log."""
+        qualified = QUALIFIED_NAMES[kind]
+        return qualified if qualified in self.classes else kind.__name__
 
     @property
     def heartbeats(self) -> frozenset[tuple[Position, int]]:
@@ -297,7 +340,7 @@ class Log(msgspec.Struct, kw_only=True):
                     paused.add(node)
                 case EventKind.RESUME:
                     paused.discard(node)
-                    caught_up[node] = event.time + event.work
+                    caught_up[node] = event.effect_time
             note(node, "paused", node in paused, event.time)
             leads = node in winners and node not in paused
             note(node, "leads", leads, max(event.time, caught_up.get(node, 0)))
@@ -328,7 +371,7 @@ def locate_violations(events: Sequence[Event], monitor: Monitor) -> list[WrongSt
     for index, event in enumerate(events):
         wins = event.what == EventKind.ELECT and event.leader == monitor.ids[event.node]
         if wins or event.what == EventKind.RESUME:
-            starts[event.node, event.time + event.work] = index
+            starts[event.node, event.effect_time] = index
     steps = []
     for conflict in conflicts:
         keys = [(it.position, conflict.time) for it in (conflict.earlier, conflict.later)]
@@ -369,6 +412,10 @@ def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario
     # The states of the nodes are replayed from the log, and their links need the graph
     graph = scenario.given_graph
     measurements: Any = {scenario.topology: graph} if graph else msgspec.UNSET
+    counted_from = execution.counted_from - first
+    observed_until = None
+    if row.observed_s is not None:
+        observed_until = counted_from + round(row.observed_s * 1e9)
     return Log(
         engine=row.engine,
         run=row.run,
@@ -376,7 +423,7 @@ def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario
         scenario=msgspec.structs.replace(scenario, measurements=measurements),
         initiators=execution.initiators,
         began=execution.began - first,
-        counted_from=execution.counted_from - first,
+        counted_from=counted_from,
         verdict=row.verdict,
         stop=row.stop,
         leader=row.leader,
@@ -388,18 +435,20 @@ def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario
         is_implicit=scenario.node_class.model.election == "implicit",
         topology=scenario.node_class.model.topology,
         is_deadlock=row.is_deadlock,
+        by_majority=elects_by_majority(scenario),
+        observed_until=observed_until,
         error=describe_error(row.error, scenario),
         wrong_steps=wrong_steps,
         events=kept,
     )
 
 
-def encode_events(log: Log) -> bytes:
-    """Encode the log as gzipped JSON lines."""
+def encode_events(log: Log, compression: int = 9) -> bytes:
+    """Encode the log as gzipped JSON lines; `compression` is gzip's level."""
     head = {field: getattr(log, field) for field in log.__struct_fields__ if field != "events"}
     head["fields"] = Event.__struct_fields__
     lines = msgspec.json.Encoder().encode_lines([head, *log.events])
-    return gzip.compress(lines, mtime=0)
+    return gzip.compress(lines, compression, mtime=0)
 
 
 def decode_events(data: bytes) -> Log:
@@ -430,6 +479,8 @@ def decode_events(data: bytes) -> Log:
         if event.what not in EVENT_TEMPLATES or not names_nodes:
             what = "an event is unknown, or names a node that does not exist"
             raise ValueError(f"it is damaged: {what}")
+        if event.set_by is not None and not 0 <= event.set_by < len(log.events):
+            raise ValueError("it is damaged: a timer was set by an event that does not exist")
     _check_wrong_steps(log)
     if "links" not in str(fields.get("fields")):
         _add_links(log)

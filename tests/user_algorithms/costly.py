@@ -220,3 +220,12 @@ class MultiplyingUnderLeader(Greeting):
         if self.leader is None:
             super().on_hello(port, msg)
         self.broadcast(msg)
+
+
+class Queueing(Greeting):
+    """The highest id works on each greeting, so the last one waits for all others."""
+
+    def on_hello(self, port, msg):
+        if self.id > max(self.ports):
+            work(WORK_S / 3)
+        super().on_hello(port, msg)

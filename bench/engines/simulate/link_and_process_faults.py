@@ -345,8 +345,8 @@ class FaultModel:
             self.state.duplicated += self.counts(tally)
             self.schedule_arrival(message, faults)
 
-    def schedule_arrival(self, message: OutgoingMessage, faults: LinkFaults) -> None:
-        """Schedule the arrival of a message, in FIFO order unless it is reordered."""
+    def schedule_arrival(self, message: OutgoingMessage, faults: LinkFaults) -> int:
+        """Schedule a message in FIFO order unless it is reordered; return when (ns) it is due."""
         now, source, target, port, key, depth, msg, tally = message
         state = self.state
         hop = state.delay()
@@ -371,6 +371,7 @@ class FaultModel:
             self.note_arrival(link, time)
         state.order = order = state.order + 1
         heappush(state.heap, (time, order, target, source, port, key, depth, msg, tally, now))
+        return time
 
     def draw_hold(self, source: Position, hop: int, rate: float) -> int | None:
         """Return the ns that a reordered message is held up, or None if it keeps its place."""

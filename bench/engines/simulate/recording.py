@@ -7,9 +7,10 @@ again.
 from collections import defaultdict
 from collections.abc import Hashable
 from functools import partial
-from typing import Any
+from heapq import heappop, heappush
+from typing import Any, NamedTuple
 
-from algorithms.model import Id, Key, Node, Position
+from algorithms.model import Id, Key, Node, Position, SetTimer
 from bench.engines.simulate.link_and_process_faults import FaultModel, OutgoingMessage
 from bench.engines.simulate.run_trial import run_simulation
 from bench.engines.simulate.simulation import Simulation
@@ -25,6 +26,7 @@ from bench.engines.simulate.state import (
 )
 from bench.trial.events import FAULT_EVENTS, MAX_EVENTS, Event, describe_message
 from bench.trial.execution_record import EventKind, Execution, FiredFault, Monitor, name_kinds
+from bench.trial.faults.plan import LinkFaults
 from bench.trial.scenario import Scenario
 
 EVENT_NAMES = {
@@ -33,6 +35,14 @@ EVENT_NAMES = {
     ON_SUSPECT: EventKind.SUSPECT,
     ON_TRUST: EventKind.TRUST,
 }
+
+
+class ArmedTimer(NamedTuple):
+    """What the log says about the origin of a timer. Times are in ns."""
+
+    set_by: int | None  # index of the event whose handler set it
+    start: int
+    due: int
 
 
 class RecordingMonitor(Monitor):
@@ -63,16 +73,26 @@ class Recording(Simulation):
         self.names = name_kinds(self.node_class)
         # When a node's detector began to suspect another
         self.suspected: dict[tuple[Position, Position], int] = {}
+        self.steps: dict[Position, int] = {}  # the index of the latest step of each node
+        self.armed: dict[tuple[Position, str], ArmedTimer] = {}
         self.fault_model = RecordingFaultModel(self, crashes_only=not self.uses_fault_model)
         self.uses_fault_model = True
         self.execution.monitor = self.monitor = RecordingMonitor(self)
 
     def note(self, time: int, node: Position, what: EventKind, **details: Any) -> None:
         """Record an event, or count it as lost if the log is full."""
-        if len(self.events) < MAX_EVENTS:
-            self.events.append(Event(time, node, what, **details))
-        else:
+        if len(self.events) >= MAX_EVENTS:
             self.execution.log_lost += 1
+            return
+        event = Event(time, node, what, **details)
+        if event.is_step:
+            self.steps[node] = len(self.events)
+        self.events.append(event)
+
+    def arm_timer(self, now: int, position: Position, effect: SetTimer) -> tuple[int, int]:
+        due, mark = super().arm_timer(now, position, effect)
+        self.armed[position, effect.name] = ArmedTimer(self.steps.get(position), now, due)
+        return due, mark
 
     def handle_local_event(  # noqa: PLR0913 (as in `EventLoop`)
         self, now: int, order: int, node: Node, position: Position, what: int, detail: Any
@@ -81,7 +101,9 @@ class Recording(Simulation):
         if not happened:
             return False
         if what == ON_TIMEOUT:
-            self.note(now, position, EventKind.TIMER, text=detail)
+            set_by, start, due = self.armed[position, detail]
+            origin = {"late": now - due, "duration": due - start, "set_by": set_by}
+            self.note(now, position, EventKind.TIMER, text=detail, **origin)
         elif what in EVENT_NAMES:
             peer = -1 if what == ON_START else detail
             is_noted = what == ON_SUSPECT and self.suspected.get((position, peer)) == now
@@ -110,6 +132,8 @@ class RecordingFaultModel(FaultModel):
         self.sequences: dict[Position, int] = defaultdict(int)
         # The sequence number of a message, by its time, source, target, port and identity
         self.sequence_by_message: dict[tuple[Any, ...], int] = {}
+        # When the copies of a message are due (ns), as a heap, by its source and sequence number
+        self.due: dict[tuple[Position, int], list[int]] = defaultdict(list)
         self.kept_alive: list[Any] = []  # messages, so that their identities are not reused
 
     def send_over_link(self, message: OutgoingMessage) -> None:
@@ -123,7 +147,9 @@ class RecordingFaultModel(FaultModel):
         body = encode(msg)
         text = describe_message(recording.names[type(msg)], type(msg), body, len(body))
         details = {"peer": target, "sequence": sequence, "term": key[0]}
-        recording.note(now, source, EventKind.SEND, **details, text=text)
+        disk = int(self.link_faults.write * 1e9) if self.saved else 0
+        delays = {"work": self.send_time, "disk": disk}
+        recording.note(now, source, EventKind.SEND, **details, **delays, text=text)
         dropped = recording.dropped
         duplicated = recording.duplicated
         super().send_over_link(message)
@@ -131,6 +157,13 @@ class RecordingFaultModel(FaultModel):
             recording.note(now, source, EventKind.DROP, **details)
         if recording.duplicated > duplicated:
             recording.note(now, source, EventKind.DUPLICATE, **details)
+
+    def schedule_arrival(self, message: OutgoingMessage, faults: LinkFaults) -> int:
+        due = super().schedule_arrival(message, faults)
+        _, source, *_ = message
+        if len(self.recording.events) < MAX_EVENTS:
+            heappush(self.due[source, self.sequences[source]], due)
+        return due
 
     def intercept(self, event: QueuedEvent) -> bool:
         self.event = event
@@ -144,7 +177,9 @@ class RecordingFaultModel(FaultModel):
         now, _, target, source, port, key, _, msg, _, sent = event
         sequence = self.sequence_by_message.get((sent, source, target, port, id(msg)), 0)
         details = {"peer": source, "sequence": sequence, "term": key[0]}
-        self.recording.note(now, target, EventKind.RECEIVE, **details)
+        copies = self.due.get((source, sequence))
+        late = now - heappop(copies) if copies else None
+        self.recording.note(now, target, EventKind.RECEIVE, **details, late=late)
 
     def deliver_to_detector(
         self, now: int, position: Position, source: Position, key: Key, msg: Any

@@ -5,6 +5,7 @@ from heapq import merge
 from operator import attrgetter
 
 from algorithms.model import Message, Position
+from bench.engines.processes.collect.event_causes import add_causes
 from bench.engines.processes.collect.message_accounting import records_of
 from bench.engines.processes.collect.pause_ends import find_pause_end
 from bench.engines.processes.ipc import log_records as records
@@ -53,7 +54,10 @@ def merge_events(observation: Observation | LiveUpdate, scenario: Scenario) -> I
     injections.sort(key=attrgetter("time"))
     nodes: Sequence[NodeState | NewRecords] = observation.nodes
     logs = [read_node_events(position, state, names) for position, state in enumerate(nodes)]
-    return merge(*logs, injections, key=attrgetter("time"))
+    events = merge(*logs, injections, key=attrgetter("time"))
+    if isinstance(observation, LiveUpdate):  # the causes of its events may be in earlier updates
+        return events
+    return add_causes(events, has_pipes="clock_error_s" not in observation.columns)
 
 
 def effective_time(fired: FiredFault, nodes: Sequence[NodeState | NewRecords]) -> int:
@@ -80,10 +84,16 @@ def read_node_events(
     """
     kinds = list(names)
     latest = 0
+    saved = Record(records.SAVED)
     for record in records_of(state):
-        if record.what in RECORD_NAMES:
+        if record.what == records.SAVED:
+            saved = record
+        elif record.what in RECORD_NAMES:
             latest = max(latest, record.time)
-            yield make_event(record, latest, position, kinds, names)
+            event = make_event(record, latest, position, kinds, names)
+            if record.what == records.SEND and record.time == saved.time:
+                event.disk = saved.value
+            yield event
 
 
 def make_event(
@@ -107,6 +117,10 @@ def make_event(
             event.term = record.number
         case records.TIMER:
             event.text = record.body.rstrip(b"\0").decode(errors="replace")
+            event.late = record.value
+            event.duration = record.time - record.value - record.check
+    if record.what == records.RECEIVE and record.value:
+        event.late = time - record.value
     if record.what == records.SEND:
         kind = kinds[record.kind]
         event.text = describe_message(names[kind], kind, record.body, record.size)

@@ -28,6 +28,7 @@ CRASH_POINT = 11  # the node kills itself now
 PARTITIONED = 12
 CAUGHT_UP = 13  # the node has handled all that waited for it during a pause
 INBOX_FULL = 14  # messages to the peer now wait in this node (value 1), or no longer do (0)
+SAVED = 15  # the handler's further messages wait for a write to stable storage (value: ns)
 
 COPIES = {SEND: 1, DROP: -1, DUPLICATE: 1}  # how each changes the number of copies of a message
 
@@ -36,8 +37,8 @@ BODY_BYTES = 24  # of a message that are kept
 RECORD = struct.Struct(f"<BxHI3xB8xIIIqq{BODY_BYTES}sq")
 # what, peer, size, frame, time
 SEND_RECORD = struct.Struct(f"<BxHI{pipe_frames.HEADER.size + BODY_BYTES}sq")
-# what, peer, kind, sequence, number, time
-RECEIVE_RECORD = struct.Struct(f"<BxH7xB8xI4xI{16 + BODY_BYTES}xq")
+# what, peer, kind, sequence, number, value, time
+RECEIVE_RECORD = struct.Struct(f"<BxH7xB8xI4xIq{8 + BODY_BYTES}xq")
 # what, sequence, number, value, check, time
 ELECT_RECORD = struct.Struct(f"<B19xI4xIqq{BODY_BYTES}xq")
 # what, peer, sequence, time: all that is needed to match a receive with its send
@@ -62,10 +63,11 @@ class Record(NamedTuple):
     # Term (ELECT), number of the key (SEND, RECEIVE, DROP, DUPLICATE) or epoch (EPOCH)
     number: int = 0
     # Leader (ELECT), how many links are cut (CUT_OFF), the frame's port (SEND), how many ns late
-    # it fired (TIMER), or 1 if the node acts on a suspicion that the log already has (SUSPECTED)
+    # it fired (TIMER), when a delayed message was due (RECEIVE), or 1 if the node acts on a
+    # suspicion that the log already has (SUSPECTED)
     value: int = 0
-    # Checksum of the key's excluded positions (ELECT), the frame's time (SEND), or 1 if the cause
-    # is some detector's timeout, and no notice of a crash (SUSPECTED)
+    # Checksum of the key's excluded positions (ELECT), the frame's time (SEND), when it was set
+    # (TIMER), or 1 if the cause is some detector's timeout, and no notice of a crash (SUSPECTED)
     check: int = 0
     # The message (SEND) or the timer's name (TIMER), cut at `BODY_BYTES`; anything may follow it
     body: bytes = b""

@@ -58,6 +58,7 @@ ONE_SENT = 1 << 32  # a sent message in the traffic word; a handled one counts 1
 # Looked up once: a hop calls each of them
 pack_header = pipe_frames.HEADER.pack
 unpack_header = pipe_frames.HEADER.unpack_from
+unpack_due = pipe_frames.DUE.unpack_from
 pack_sent = records.SEND_RECORD.pack_into
 pack_received = records.RECEIVE_RECORD.pack_into
 pack_elected = records.ELECT_RECORD.pack_into
@@ -112,6 +113,7 @@ class EventLoop(Journal, ABC):
         "shortest_timer": "of those that the node has set (ns)",
         "silenced": "whether the node hears and does nothing any more",
         "slow": "how long (s) it waits before it handles a message",
+        "timer_starts": "when each timer was last set (ns), by name",
         "timers": "when each is due (ns), by name",
         "traffic": "the word of that name",
         "transport": "sends its messages",
@@ -161,6 +163,7 @@ class EventLoop(Journal, ABC):
         self.generation = -1
         self.traffic = 0
         self.timers: dict[str, int] = {}
+        self.timer_starts: dict[str, int] = {}
         self.ready: list[Callable[[], None]] = []
         self.noticed: dict[Position, bool] = {}
         self.delayed = DelayQueue()
@@ -245,7 +248,8 @@ class EventLoop(Journal, ABC):
             return
         del self.timers[name]
         self.words[shm.TIMEOUTS] += 1
-        self.log(Record(records.TIMER, value=late, body=name.encode(), time=now))
+        start = self.timer_starts.pop(name)
+        self.log(Record(records.TIMER, value=late, check=start, body=name.encode(), time=now))
         sequence = self.sequence
         self.run_handler(f"the timer {name!r}", lambda: self.node.fire(name), now)
         if self.detector is None and self.sequence > sequence:
@@ -344,12 +348,14 @@ class EventLoop(Journal, ABC):
                 words[TRAFFIC] = self.traffic
                 self.handle_command(NodeCommand(kind), generation, sequence, number, port)
                 continue
+            due = 0
             # Before the generation is checked: a node that recovers gets its own only later
             if flags & IS_DELAYED:
                 if not is_due:
                     self.delayed.hold(data[offset - length : offset])
                     self.publish_pending()
                     continue
+                (due,) = unpack_due(data, offset - DUE_SIZE)
                 body = body[:-DUE_SIZE]
             if generation != self.generation:
                 continue
@@ -378,7 +384,7 @@ class EventLoop(Journal, ABC):
             words[RECEIVED] += 1
             at = self.log_next
             if at < self.messages_end:
-                pack_received(self.map, at, RECEIVE, source, kind, sequence, number, now)
+                pack_received(self.map, at, RECEIVE, source, kind, sequence, number, due, now)
                 self.log_next = at + RECORD_SIZE
             elif self.logging:
                 words[shm.LOG_LOST] += 1
@@ -456,13 +462,16 @@ class EventLoop(Journal, ABC):
             elif type(effect) is SetTimer:
                 delay_ns = int(min(effect.delay * self.delta_ns, MAX_DELAY_NS))
                 self.timers[effect.name] = done + delay_ns
+                self.timer_starts[effect.name] = done
                 if 0 < delay_ns < self.shortest_timer:
                     self.shortest_timer = self.words[shm.SHORTEST_TIMER] = delay_ns
             elif type(effect) is CancelTimer:
                 self.timers.pop(effect.name, None)
             elif type(effect) is Save:
                 self.memory.save(self.position, pipe_frames.encode(effect.record))
-                self.transport.extra_delay = self.transport.write_delay
+                self.transport.extra_delay = delay_ns = self.transport.write_delay
+                if delay_ns:
+                    self.log(Record(records.SAVED, value=delay_ns, time=now))
             else:
                 assert_never(effect)
         self.transport.extra_delay = 0

@@ -109,10 +109,12 @@ def test_a_log_ends_where_what_is_left_of_another_trial_begins() -> None:
 
 def test_what_a_record_of_a_message_tells_is_where_any_record_has_it() -> None:
     frame = pipe_frames.HEADER.pack(pipe_frames.HEADER.size + 3, 0, 4, 5, 6, 0, 7, 8, 9, 10, 11) + b"abc"
-    sent, received = read_records(SEND_RECORD.pack(SEND, 1, 3, frame, 2) + RECEIVE_RECORD.pack(RECEIVE, 1, 4, 7, 9, 2))
+    sent, received = read_records(
+        SEND_RECORD.pack(SEND, 1, 3, frame, 2) + RECEIVE_RECORD.pack(RECEIVE, 1, 4, 7, 9, 5, 2)
+    )
     assert sent == Record(SEND, 1, 3, kind=4, sequence=7, depth=8, number=9, value=10, check=11, body=sent.body, time=2)
     assert sent.body[:3] == b"abc"
-    assert received == Record(RECEIVE, 1, kind=4, sequence=7, number=9, body=bytes(BODY_BYTES), time=2)
+    assert received == Record(RECEIVE, 1, kind=4, sequence=7, number=9, value=5, body=bytes(BODY_BYTES), time=2)
 
 
 def test_what_a_record_of_an_election_tells_is_where_any_record_has_it() -> None:
