@@ -249,7 +249,7 @@ SWEEP_ONLY_OPTIONS = tuple(name for name, it in RUN_OPTIONS.items() if not it.in
     params=[option for option in run.params if option.name not in SWEEP_ONLY_OPTIONS],
 )
 @click.argument("folder", metavar="[RUN", required=False)
-@click.argument("trial", metavar="TRIAL]", type=click.IntRange(0), required=False)
+@click.argument("trial", metavar="[TRIAL]]", type=click.IntRange(0), required=False)
 @one_option(
     "-o",
     "--out",
@@ -262,12 +262,15 @@ SWEEP_ONLY_OPTIONS = tuple(name for name, it in RUN_OPTIONS.items() if not it.in
 def trace(
     folder: str | None, trial: int | None, out: str | None, span: str | None, **given: Any
 ) -> None:
-    """Show one election: a new one, or trial number TRIAL of RUN if its events were stored.
+    """Show one election and its critical path: a new one, or one of the stored run RUN.
+
+    After RUN, flags such as -a, -n and -f name a plotted point, and its median trial is shown. It
+    is repeated if the run kept no events of it. TRIAL is the number of a trial with stored events.
 
     -o writes text (.txt), a player (.html), an animation (.gif), a space-time diagram (.svg, .png,
     .pdf), or a file for Perfetto (.json) or ShiViz (.log).
 
-    Example: election-bench trace -a raft -n 5 -f leader-crash -o election.html
+    Example: election-bench trace results/latest -a ring -n 32 -f leader-crash
     """
     from bench.runs.single_trial import read_trace, run_one
     from bench.runs.storage.reader import find_run
@@ -288,13 +291,19 @@ def trace(
         log, is_violation = run_one(options, profile)
         show(log, path)
         sys.exit(int(is_violation))
+    if options and trial is None:
+        from bench.commands.trace_point import trace_point
+
+        trace_point(find_run(folder), options, path)
+        return
     if options:
         raise BadInputError(
             f"--{next(iter(options))}: RUN TRIAL names a trial already; leave it out"
         )
     if trial is None:
         raise BadInputError(
-            f"TRIAL is missing; write for example: {format_command('trace', folder, 0)}"
+            "TRIAL is missing, or flags that name a point; write for example: "
+            f"{format_command('trace', folder, 0)}"
         )
     show(read_trace(find_run(folder), trial, path), path)
 

@@ -20,13 +20,14 @@ from bench.engines.base.interface import Planned, Settings
 from bench.errors import HarnessError
 from bench.runs.plan.time_budget import TimeBudget
 from bench.runs.run_warnings import RunWarnings, describe_failure, format_exclusions
-from bench.runs.single_trial import rerun_trial
+from bench.runs.single_trial import repeat_with_log, rerun_trial
 from bench.runs.start_or_resume import describe_source_changes
 from bench.runs.storage.reader import read_manifest, read_rows, stored_events
 from bench.runs.storage.rerun_commands import format_replay, format_resume
 from bench.runs.storage.writer import Run
 from bench.runs.stored_trials import describe_corrections
 from bench.runs.sweep import store_projections, sweep
+from bench.trial.events import Log
 from bench.trial.row import Row, SystemTrial, Trial, list_cells
 from bench.trial.tolerated_failure_rate import FailureRateTracker
 from bench.trial.undeclared_knowledge import list_knowledge_hints
@@ -291,12 +292,16 @@ def replay_and_show(
 
     With `out`, also write its trace to that file.
     """
-    if out is None:
-        row, _ = rerun_trial(folder, trial, named)
-    else:
-        from bench.trace.print_or_export import save
+    from bench.trace.causes import TOO_MANY_EVENTS, list_causes
+    from bench.trace.print_or_export import save
 
-        row, _ = rerun_trial(folder, trial, named, keep=lambda log: save(log, out))
+    if out is None:
+        row, _, log = repeat_with_log(folder, trial, named, wants_log=not as_json)
+    else:
+        kept = list[Log]()
+        row, _ = rerun_trial(folder, trial, named, keep=kept.append)
+        (log,) = kept
+        save(log, out)
         click.echo(f"trace: {out.absolute()}", err=True)
     stored = next((row for row in read_rows(folder) if row.trial == trial), row)
     edits = describe_source_changes(read_manifest(folder), row.algorithm)
@@ -315,6 +320,8 @@ def replay_and_show(
             before = read_cell(stored, column)
             difference = f"   (stored: {before})" if before != now else ""
             click.echo(f"  {column:18} {now}{difference}")
+    if isinstance(row, Trial):
+        click.echo("\n".join(list_causes(log)) if log else TOO_MANY_EVENTS)
     return int(row.is_broken)
 
 

@@ -262,6 +262,11 @@ def inherit(top: Mapping[str, Any], own: Table) -> Table:
     return table | {"param": [given for given, it in named if it.owner not in omitted]}
 
 
+def select_grid(profile: Table, number: int) -> Table:
+    """Return a profile that has only its further grid of this number, from 1; 0 keeps it whole."""
+    return inherit(profile, profile["also"][number - 1]) if number else profile
+
+
 def split_first_election(table: Table) -> list[Table]:
     """Give the fault `none` a grid of its own, if the profile runs it without heartbeats."""
     table = dict(table)

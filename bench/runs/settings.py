@@ -47,6 +47,7 @@ from bench.runs.profiles import (
     list_profiles,
     list_usual_parameters,
     read_profile,
+    select_grid,
     split_first_election,
     without_also,
 )
@@ -115,9 +116,9 @@ def note_dropped_parameters(settings: Settings, options: Mapping[str, Any]) -> N
         print(f"election-bench: {what}; {hint}", file=sys.stderr)
 
 
-def complete_options(options: dict[str, Any], profile: str) -> Settings:
+def complete_options(options: dict[str, Any], profile: str, grid: int = 0) -> Settings:
     """Return the settings of these options, completed by a profile and fitted to their network."""
-    return fit_to_links(options, profile, partial(apply_profile, profile=profile))
+    return fit_to_links(options, profile, partial(apply_profile, profile=profile, grid=grid))
 
 
 def choose_profile(algorithms: str) -> str:
@@ -132,13 +133,13 @@ def choose_profile(algorithms: str) -> str:
     return "default"
 
 
-def apply_profile(options: dict[str, Any], profile: str) -> Settings:
-    """Return the settings of these options, completed by a profile if one is named."""
+def apply_profile(options: dict[str, Any], profile: str, grid: int = 0) -> Settings:
+    """Return the settings of these options, completed by a profile or one of its further grids."""
     chosen = "faults" in options
     usual = choose_profile(options.get("algorithms", ""))
     if not profile and usual == "default":
         return make_settings(complete_without_profile(options), usual, chosen)
-    stored = {"even_phases": True} | read_profile(profile or usual)
+    stored: Table = {"even_phases": True} | select_grid(read_profile(profile or usual), grid)
     if usual == "systems" and choose_profile(stored.get("algorithms", "")) != usual:
         # Real systems take only the sizes, faults and trials of a profile for algorithms
         stored = {name: value for name, value in stored.items() if name in COMMON_OPTIONS}

@@ -17,7 +17,8 @@ from bench.runs.graph_checks import check_against_graphs
 from bench.runs.parse_options import OPTIONS, split_words
 from bench.runs.plan.trial_numbering import Schedule, add_conditions
 from bench.runs.plan.value_sweep import expand_options
-from bench.runs.profiles import read_profile
+from bench.runs.profile_grids import find_grid_of_fault, list_own_conditions
+from bench.runs.profiles import read_profile, select_grid
 from bench.runs.python_objects import register_objects
 from bench.runs.run_warnings import explain_horizon
 from bench.runs.settings import complete_options, make_settings, print_notes, share_properties
@@ -40,6 +41,19 @@ def rerun_trial(
 
     Algorithms that are not part of the suite must be `named`.
     """
+    row, scenario, log = repeat_with_log(folder, trial, named, wants_log=keep is not None)
+    if keep:
+        if log is None:
+            why = "it is of a real system, or has too many events"
+            raise BadInputError(f"--out: trial {trial} has no trace: {why}; leave it out")
+        keep(log)
+    return row, scenario
+
+
+def repeat_with_log(
+    folder: Path, trial: int, named: str, wants_log: bool = True
+) -> tuple[Row, Scenario, Log | None]:
+    """Run one trial of a stored run again. A real system or a very long trial has no log."""
     manifest = read_manifest(folder)
     planned = Schedule(settings_of(manifest, named), manifest.as_stored())
     if trial not in planned.numbers and trial not in {row.trial for row in read_rows(folder)}:
@@ -54,18 +68,13 @@ def rerun_trial(
     only = msgspec.structs.replace(
         grid, algorithms=(scenario.algorithm,), nodes=(scenario.n,), delta="1s", also=()
     )
-    job = Job(folder.name, shown=frozenset([trial] if keep else []))
+    job = Job(folder.name, shown=frozenset([trial] if wants_log else []))
     with get_engine(grid.engine).open([only], planned.manifest) as session:
         ((row, _, log),) = session.run(job, planned.pick([trial]))
     add_conditions(row, grid)
     row.cut_shape = planned.shape_of(trial)
     explain_if_broken(row)
-    if keep:
-        if log is None:
-            why = "it is of a real system, or has too many events"
-            raise BadInputError(f"--out: trial {trial} has no trace: {why}; leave it out")
-        keep(log)
-    return row, scenario
+    return row, scenario, log
 
 
 def format_trace_command(folder: Path, manifest: Manifest, trial: int, out: object) -> str:
@@ -98,12 +107,33 @@ def choose_cell(profile: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def single_trial_settings(options: Mapping[str, Any], profile: str = "") -> Settings:
-    """Return the settings of the one trial that the options describe, completed by a profile."""
+    """Return the settings of the one trial that the options describe, completed by a profile.
+
+    If the profile runs the fault only in a further grid, the trial has the conditions of that one.
+    """
+    stored = read_profile(profile) if profile else {}
+    grid = find_grid_of_fault(stored, options)
+    own = ", ".join(list_own_conditions(stored, grid, options))
+    if not own:
+        return make_single_settings(options, profile, number=0)
+    where = f"the profile runs {options['faults']} in [[also]] number {grid}"
+    try:
+        settings = make_single_settings(options, profile, grid)
+    except BadInputError as error:
+        settings = make_single_settings(options, profile, number=0)
+        print_notes([f"{where} with {own}, but this trial cannot have that: {error}"])
+    else:
+        print_notes([f"{where}, so this trial has {own}"])
+    return settings
+
+
+def make_single_settings(options: Mapping[str, Any], profile: str, number: int) -> Settings:
+    """Return the settings of one trial in the grid `number` of a profile; 0 is the one at its top."""
     forget_measurements()
     options = register_objects(options)
-    stored = read_profile(profile) if profile else {}
+    stored = select_grid(read_profile(profile), number) if profile else {}
     flags = {**choose_cell(stored), "trials": "1", **options}
-    settings = complete_options(flags, profile) if profile else make_settings(flags, "")
+    settings = complete_options(flags, profile, number) if profile else make_settings(flags, "")
     asked = share_properties(settings)
     check_against_graphs(asked, options)
     settings = choose_clocks(asked, options)

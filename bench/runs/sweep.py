@@ -145,7 +145,7 @@ def store_chosen_trials(run: Run, batches: Iterable[EngineBatch]) -> None:
     for session, planned, traced, choosers, _ in batches:
         for chooser in choosers:
             chosen = [trial for trial in chooser.choose() if trial not in traced]
-            logs = [chooser.logs.get(trial) for trial in chosen]
+            logs = [chooser.get_log(trial) for trial in chosen]
             if chosen and chooser.is_repeatable:
                 job = Job(run.folder.name, frozenset(chosen))
                 logs = [log for _, _, log in session.run(job, planned.pick(chosen))]

@@ -14,6 +14,7 @@ from bench.trial.format_names_and_units import format_ms
 
 # These occur in small pieces all along a path, so each is given as one sum
 SUMMED_KINDS = (PartKind.DISK, PartKind.CPU, PartKind.NODE)
+TOO_MANY_EVENTS = "The critical path is unknown: the trial has too many events to keep."
 MAX_CYCLE = 8  # groups in a sequence that is written once, with how often it repeats
 
 
@@ -102,7 +103,7 @@ def describe_path(path: CriticalPath, zero: int) -> Iterator[str]:
         length = f"{format_ms(sum(part.seconds for part in parts))} ms"
         if path.lead_in:
             latency = format_ms(path.seconds - path.lead_in / 1e9)
-            yield f"Critical path of the first election: {length}, of which {latency} ms are latency"
+            yield f"Critical path of the first election: {length}, with a latency of {latency} ms"
         elif path.is_first:
             yield f"Critical path of the first election: {length}"
         elif len(path.outages) == 1:

@@ -56,6 +56,7 @@ MARK_STYLES = {  # by keys of `MARK_TEXTS`
     "receive": MarkStyle("o", 3.5, INK, "none", ""),
 }
 PROMINENT_MARKS = ("wrong", "crash", "recover", "leads")  # never drawn too small to be seen
+PATH_STYLE: dict[str, Any] = {"color": INK, "linewidth": 4, "alpha": 0.55}
 LEADER_COLOUR = "#FFE08A"
 PAUSED_COLOUR = "#999999"
 BAND_COLOURS = {"set-up": "#F0F0F0", "cut": "#F6D9D5"}
@@ -113,6 +114,8 @@ def draw_space_time(diagram: DiagramData) -> Figure:
     _draw_lanes(axis, diagram, layout)
     _draw_spans(axis, diagram.spans, layout.end)
     _draw_arrows(axis, diagram, layout)
+    for line in diagram.path:  # behind the arrows
+        axis.plot(*zip(*line, strict=True), **PATH_STYLE, zorder=1.9)
     _draw_marks(axis, diagram.marks, layout)
     _draw_labels(axis, diagram.marks, layout)
     _draw_notes(axis, diagram.notes, layout)
@@ -217,6 +220,8 @@ def _list_handles(diagram: DiagramData) -> list[Artist]:
     ]
     if any(arrow.arrived is None for arrow in diagram.arrows):
         handles.append(Line2D([], [], color=GREY, linestyle=":", label="not arrived"))
+    if diagram.path:
+        handles.append(Line2D([], [], **PATH_STYLE, label="critical path"))
     used = {mark.kind for mark in diagram.marks}
     for kind, style in MARK_STYLES.items():
         if kind in used and style.meaning:

@@ -11,9 +11,11 @@ from itertools import pairwise
 from statistics import median
 
 import msgspec
+import numpy as np
 
 from algorithms.model import Id, Position
 from bench.trace.narration import describe_without_heartbeats
+from bench.trial.critical_path import PartKind, find_critical_path
 from bench.trial.events import Event, Log, Span
 from bench.trial.execution_record import FOREVER, EventKind
 from bench.trial.format_names_and_units import (
@@ -42,6 +44,7 @@ MIN_GAP_WIDTH = 0.3
 
 
 TimePositions = Mapping[int, float]  # the x coordinate of each time (ns)
+Line = Sequence[tuple[float, Position]]  # the x coordinate and the lane of each corner
 
 
 class Mark(msgspec.Struct):
@@ -80,6 +83,7 @@ class DiagramData(msgspec.Struct, kw_only=True):
     arrows: Sequence[Arrow]
     title: str
     subtitle: str
+    path: Sequence[Line] = ()  # the critical path of each outage
     spans: Sequence[Span] = ()
     bands: Sequence[Band] = ()
     ticks: Sequence[tuple[float, str]] = ()  # time and label
@@ -131,6 +135,7 @@ def make_diagram_data(log: Log) -> DiagramData:
         lanes=[f"{node}{own}" for own in scenario.ids],
         marks=[*_list_marks(events, scenario.ids, places), *wrong],
         arrows=_list_arrows(events, places),
+        path=_place_path(log, places),
         title=", ".join(about),
         subtitle=subtitle,
         spans=_place_spans(spans, places, end),
@@ -233,6 +238,27 @@ def _list_arrows(events: Sequence[Event], places: TimePositions) -> list[Arrow]:
             begin = places[sent.time]
             arrows.append(Arrow(sent.node, begin, sent.peer, None, sent.kind))
     return arrows
+
+
+def _place_path(log: Log, places: TimePositions) -> list[Line]:
+    """Return the critical path of each outage, also where it takes a heartbeat without an arrow."""
+    sends = {event.message: event for event in log.events if event.what == EventKind.SEND}
+    lines = []
+    for outage in find_critical_path(log).outages:
+        corners = list[tuple[int, Position]]()
+        for part in outage:
+            if part.event is None or part.kind is PartKind.FAULT:
+                continue
+            event = log.events[part.event]
+            if part.kind is PartKind.LINK:  # along its arrow, which joins the starts of two steps
+                corners += [(sends[event.message].time, event.peer), (event.time, event.node)]
+            elif part.kind in (PartKind.DETECTION, PartKind.TIMER):
+                if not corners:
+                    corners.append((part.begin, event.node))
+                corners.append((part.end, event.node))
+        xs = np.interp([time for time, _ in corners], list(places), list(places.values()))
+        lines.append([(float(x), node) for x, (_, node) in zip(xs, corners, strict=True)])
+    return list(filter(None, lines))
 
 
 def _place_spans(

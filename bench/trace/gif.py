@@ -99,6 +99,11 @@ def draw_step(axis: Axes, playback: Playback, places: Sequence[Point], step: int
         ends = [places[end] for end in link]
         axis.add_patch(Polygon(ends, closed=False, edgecolor="#DDDDDD", linewidth=1))
 
+    for hop in playback.path:
+        if hop.sent <= step:
+            ends = [places[hop.source], places[hop.target]]
+            axis.add_patch(Polygon(ends, closed=False, edgecolor=GREY, linewidth=3.5))
+
     states = {position: PlaybackStep(position) for position in range(len(playback.ids))}
     for position in playback.dead:
         states[position].state = "down"

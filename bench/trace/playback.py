@@ -1,5 +1,6 @@
 """Turn the log of a trial into the steps that the HTML player and the GIF show."""
 
+from bisect import bisect_right
 from collections import defaultdict, deque
 from collections.abc import Mapping, Sequence
 from operator import attrgetter
@@ -17,6 +18,7 @@ from bench.trace.narration import (
     group_violations,
 )
 from bench.trace.playback_schema import (
+    CriticalHop,
     Flight,
     LinkCut,
     Playback,
@@ -25,6 +27,7 @@ from bench.trace.playback_schema import (
     message_label,
     to_ms,
 )
+from bench.trial.critical_path import PartKind, find_critical_path
 from bench.trial.events import LINK_EVENTS, REACTION_EVENTS, Event, Log, State
 from bench.trial.execution_record import EventKind
 from bench.trial.format_names_and_units import (
@@ -79,6 +82,8 @@ class PlaybackBuilder:
         self.log = log
         self.ids = log.scenario.ids
         self.violations = group_violations(log)
+        self.path = find_critical_path(log)
+        self.critical = {id(log.events[number]) for number in self.path.events}
 
         # What is shown
         self.steps = list[PlaybackStep]()
@@ -163,7 +168,20 @@ class PlaybackBuilder:
             timers=list_timers(log, self.states, self.shown, self.steps),
             cuts=self.cuts,
             jumps=dict(self.jumps),
+            path=self.list_critical_hops(),
         )
+
+    def list_critical_hops(self) -> list[CriticalHop]:
+        """List the hops of the critical path. A heartbeat among them has no flight."""
+        times = [step.time for step in self.steps]
+        hops = []
+        for part in self.path.parts:
+            if part.kind is PartKind.LINK and part.event is not None:
+                receipt = self.log.events[part.event]
+                flight = self.in_flight.get(receipt.message)
+                sent = flight.sent if flight else bisect_right(times, to_ms(self.log, part.begin))
+                hops.append(CriticalHop(receipt.peer, receipt.node, sent))
+        return hops
 
     def is_idle(self, moment: DescribedStep, number: int) -> bool:
         """Return whether a step is a timer that fires without a visible effect."""
@@ -220,6 +238,7 @@ class PlaybackBuilder:
         before = self.latest.get(node, PlaybackStep(node))
         time = to_ms(self.log, first.time)
         step = PlaybackStep(node, time, text, before.leader, before.term, before.state)
+        step.is_critical = any(id(event) in self.critical for event, _ in moment)
 
         self.steps.append(step)
         self.shown[number] = len(self.steps)

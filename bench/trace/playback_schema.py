@@ -47,6 +47,7 @@ class PlaybackStep(msgspec.Struct, array_like=True):
     # `swallowed` if a message had no effect, `wait` for a long idle period, `wrong` for a
     # violation, which further lines of `text` describe, or an empty string
     mark: str = ""
+    is_critical: bool = False  # whether it is on the critical path
 
 
 class Flight(msgspec.Struct, array_like=True):
@@ -81,6 +82,14 @@ class LinkCut(msgspec.Struct, array_like=True):
     links: list[tuple[Position, Position]]
 
 
+class CriticalHop(msgspec.Struct, array_like=True):
+    """A link that the critical path takes, from the step in which its message is sent."""
+
+    source: Position
+    target: Position
+    sent: int
+
+
 class Playback(msgspec.Struct, kw_only=True):
     """Everything that the player shows."""
 
@@ -97,6 +106,7 @@ class Playback(msgspec.Struct, kw_only=True):
     timers: list[PendingTimer]
     cuts: list[LinkCut]
     jumps: dict[str, list[int]]  # the steps that a reader can jump to, by name
+    path: list[CriticalHop] = []
 
 
 def message_label(text: str) -> str:

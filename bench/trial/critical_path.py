@@ -60,6 +60,7 @@ class CriticalPath(NamedTuple):
 
     is_first: bool
     outages: list[list[Part]]
+    events: frozenset[int] = frozenset()  # the indices of the events on it
     lead_in: int = 0  # of a first election: the detection (ns) that its latency leaves out
     why_unknown: str = ""
 
@@ -102,23 +103,27 @@ def _explain_first_election(log: Log) -> CriticalPath:
     walker = PathWalker(log, CausalOrder(log), begin, agreed)
     parts = _mark_detection(walker.walk(), detected)
     is_left_out = detected and not log.scenario.old_rules
-    return CriticalPath(True, [parts], lead_in=detected - begin if is_left_out else 0)
+    lead_in = detected - begin if is_left_out else 0
+    return CriticalPath(True, [parts], frozenset(walker.visited), lead_in)
 
 
 def _explain_downtime(log: Log) -> CriticalPath:
     order = CausalOrder(log)
     outages = []
+    visited = set[int]()
     for begin, end, has_ended in _list_outages(log):
         if not has_ended:
             outages.append([Part(PartKind.NO_LEADER, "until the trial ended", begin, end)])
             continue
-        parts = PathWalker(log, order, begin, end).walk()
+        walker = PathWalker(log, order, begin, end)
+        parts = walker.walk()
+        visited |= walker.visited
         if begin == log.counted_from and not log.settled:
             detected = replay_until_end(log).first_timeout
         else:
             detected = _find_first_timeout(parts) if log.has_own_heartbeats else 0
         outages.append(_mark_detection(parts, detected))
-    return CriticalPath(False, outages)
+    return CriticalPath(False, outages, frozenset(visited))
 
 
 def _list_outages(log: Log) -> Iterator[tuple[int, int, bool]]:
@@ -171,6 +176,7 @@ class PathWalker:
 
     Attributes:
         time: how far back the parts reach.
+        visited: the events of the path so far.
         last: the event that ends the interval.
         repair: the end of the last fault under which the winner could not have won, if any.
     """
@@ -181,6 +187,7 @@ class PathWalker:
         self.begin = begin
         self.time = end
         self.parts = list[Part]()
+        self.visited = set[int]()
         self.last = self.find_last_event()
         winner = log.scenario.position_of(self.events[self.last].leader or None)
         self.repair = None if winner is None else find_repair(log, winner, end)
@@ -188,11 +195,10 @@ class PathWalker:
     def walk(self) -> list[Part]:
         """Return the parts of the interval, in order."""
         index: int | None = self.last
-        seen = set[int]()
         while index is not None and self.time > self.begin:
-            if index in seen:
+            if index in self.visited:
                 raise MissingCauseError("the log is damaged")
-            seen.add(index)
+            self.visited.add(index)
             index = self.explain(index)
         return self.parts[::-1]
 
@@ -215,7 +221,7 @@ class PathWalker:
         self.time = since
 
     def add_at_node(self, kind: PartKind, name: str, since: int, index: int) -> None:
-        """Add a node's work or a wait for it. If the node was paused meanwhile, that is the cause."""
+        """Add a node's work or a wait for it, unless its pause took that time."""
         if self.order.was_paused(self.events[index].node, since, self.time):
             self.add(PartKind.NODE, PAUSED, since, index)
         else:

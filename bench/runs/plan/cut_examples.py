@@ -41,3 +41,6 @@ class CutExamples:
     def choose(self) -> list[int]:
         """List the numbers of the examples."""
         return [trial for _, trial in self.best.values()]
+
+    def get_log(self, trial: int) -> Log | None:
+        return self.logs.get(trial)

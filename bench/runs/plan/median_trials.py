@@ -1,69 +1,117 @@
-"""Choose the trials whose events show a typical failover: those with the median downtime.
+"""Choose the trials whose events explain a typical election: those with the median time.
 
 Which trial that is shows only when its cell is done. A simulation then repeats it. Real processes
 cannot, so the events of their trials wait in memory.
 """
 
 import math
-from collections import defaultdict
-from collections.abc import Iterator
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import islice
-from statistics import median_low
+from statistics import median
 
 from bench.runs.plan.trial_numbering import CellIndex, Schedule
-from bench.trial.events import MAX_EVENTS, Log
+from bench.trial.events import MAX_EVENTS, Log, decode_events, encode_events
 from bench.trial.faults.spec import read_fault
+from bench.trial.parameter_units import join_parameters
 from bench.trial.row import Row, Trial
 
-# Of a larger cell on real processes, the one among these that is nearest to the median is chosen
-MAX_HELD_LOGS = 31
+MAX_EXPLAINED_NODES = 32  # a larger election has too many events to store, and hops to count
+# Of a larger cell on real processes, the one among the first trials that is nearest to the median
+# is chosen. An event takes 5 µs [measured], and their number grows with n², so fewer are held then
+MAX_HELD_LOGS = 101
+HELD_LOGS_TIMES_N_SQUARED = 32_000
+QUICK_COMPRESSION = 1
 
 
 class MedianTrials:
-    """The downtimes of one cell for each algorithm and fault, at the size with the most faults."""
+    """The times of one cell for each algorithm and fault."""
 
     def __init__(self, planned: Schedule, is_repeatable: bool) -> None:
         self.planned = planned
         self.is_repeatable = is_repeatable
-        self.downtimes = {cell: dict[int, float]() for cell in choose_cells(planned)}
-        self.logs = dict[int, Log]()
+        self.times = {cell: dict[int, float]() for cell in choose_cells(planned)}
+        self.storable = set[int]()
+        self.encoded_logs = dict[int, bytes]()
         self.held = set[int]()  # the trials whose events are needed as they run
         if not is_repeatable:
-            for cell in self.downtimes:
-                self.held.update(islice(planned.list_numbers(cell), MAX_HELD_LOGS))
+            for cell in self.times:
+                n = planned.blocks[cell.block].n
+                most = min(MAX_HELD_LOGS, 1 + HELD_LOGS_TIMES_N_SQUARED // n**2)
+                self.held.update(islice(planned.list_numbers(cell), most))
 
     def note(self, row: Row, log: Log | None) -> None:
         """Take note of a finished trial."""
-        downtimes = self.downtimes.get(self.planned.cell_of(row.trial))
-        if downtimes is None or not isinstance(row, Trial) or row.invalid_reason:
+        times = self.times.get(self.planned.cell_of(row.trial))
+        if times is None or not isinstance(row, Trial) or row.invalid_reason:
             return
-        if row.downtime_s is None or 2 * row.sent >= MAX_EVENTS:
+        time = get_explained_time(row)
+        if time is None:
             return
-        downtimes[row.trial] = row.downtime_s if row.serves_at_end else math.inf
+        times[row.trial] = time
         if log is not None and row.trial in self.held:
-            self.logs[row.trial] = log
+            self.encoded_logs[row.trial] = encode_events(log, QUICK_COMPRESSION)
+            self.storable.add(row.trial)
+        elif self.is_repeatable and 2 * row.sent < MAX_EVENTS:
+            self.storable.add(row.trial)
 
     def choose(self) -> Iterator[int]:
         """Yield the number of the median trial of each cell."""
-        for downtimes in self.downtimes.values():
-            possible = [it for it in sorted(downtimes) if self.is_repeatable or it in self.logs]
-            if possible:
-                middle = median_low(downtimes.values())
-                distances = {it: measure_distance(downtimes[it], middle) for it in possible}
-                yield min(possible, key=distances.__getitem__)
+        for times in self.times.values():
+            if possible := self.storable.intersection(times):
+                yield find_nearest_to_median(times, sorted(possible))
+
+    def get_log(self, trial: int) -> Log | None:
+        encoded = self.encoded_logs.get(trial)
+        return None if encoded is None else decode_events(encoded)
 
 
-def measure_distance(downtime: float, other: float) -> float:
-    """Return the seconds between two downtimes, which may both be infinite."""
-    return 0.0 if downtime == other else abs(downtime - other)
+def get_explained_time(row: Trial) -> float | None:
+    """Return the time (s) that a report plots: the downtime, or a first election's latency."""
+    if read_fault(row.fault).node_faults:
+        return row.downtime_s if row.serves_at_end or row.downtime_s is None else math.inf
+    if row.elect_s is None or row.agree_s is None:
+        return None
+    return row.elect_s + row.agree_s
+
+
+def find_nearest_to_median(times: Mapping[int, float], possible: Sequence[int]) -> int:
+    """Return the first of some trials whose time is nearest to the median of all `times` (s)."""
+    middle = median(times.values())
+    return min(possible, key=lambda trial: measure_distance(times[trial], middle))
+
+
+def measure_distance(time: float, other: float) -> float:
+    """Return the seconds between two times, which may both be infinite.
+
+    It is rounded to ns, so that the two middle values of an even number are equally near.
+    """
+    return 0.0 if time == other else round(abs(time - other), 9)
+
+
+def choose_explained_size(overview: int, sizes: Collection[int]) -> int:
+    """Return which of the sizes of a fault gets a critical path, given that of the overview."""
+    small = [n for n in sizes if n <= MAX_EXPLAINED_NODES]
+    if overview in small:
+        return overview
+    return max(small) if small else min(sizes)
 
 
 def choose_cells(planned: Schedule) -> list[CellIndex]:
-    """List the first cell of each algorithm and fault of nodes, at the size that has the most."""
-    by_size = defaultdict[int, dict[tuple[str, str, str], CellIndex]](dict)
-    for cell in planned.list_cells():
+    """List a cell for each algorithm and fault, at the size at which the report explains it."""
+    cells = [cell for cell in planned.list_cells() if cell.block not in planned.shapes]
+    # The overview shows the size with the most cells, and of several the largest
+    counts = Counter(planned.blocks[cell.block].n for cell in cells)
+    overview = max(counts, key=lambda n: (counts[n], n), default=0)
+
+    def is_unusual(cell: CellIndex) -> tuple[bool, bool]:
+        grid = planned.blocks[cell.block].grid
+        return grid.ids != "random", grid.initiators != "all"
+
+    by_size = defaultdict[tuple[str, ...], dict[int, CellIndex]](dict)
+    for cell in sorted(cells, key=is_unusual):
         _, grid, n, fault = planned.blocks[cell.block]
-        if read_fault(fault).node_faults and cell.block not in planned.shapes:
-            by_size[n].setdefault((grid.algorithms[cell.algorithm], fault, grid.detector), cell)
-    ascending = [by_size[n] for n in sorted(by_size)]
-    return list(max(ascending, key=len, default={}).values())
+        algorithm = grid.algorithms[cell.algorithm]
+        parameters = join_parameters(grid.parameters.get(algorithm, {}))
+        by_size[algorithm, parameters, fault, grid.detector].setdefault(n, cell)
+    return [sizes[choose_explained_size(overview, sizes)] for sizes in by_size.values()]

@@ -125,7 +125,8 @@ def test_slower_links_add_their_delay_for_each_hop_and_once_to_detection(algorit
     path = find_critical_path(before[1])
     hops = sum(part.kind is PartKind.LINK for part in path.parts)
     detection = int(fault == "leader-crash")
-    assert hops and get_ms(*after) - get_ms(*before) == pytest.approx(hops + detection, abs=1e-3)
+    assert hops
+    assert get_ms(*after) - get_ms(*before) == pytest.approx(hops + detection, abs=1e-3)
     longer = sum_by_kind(find_critical_path(after[1]))[PartKind.DETECTION] - sum_by_kind(path)[PartKind.DETECTION]
     assert longer == pytest.approx(detection, abs=1e-3)
 

@@ -123,7 +123,6 @@ class Worker(SuspectingLoop):
         self.down = b""
         self.check = 0
         self.timers.clear()
-        self.timer_starts.clear()
         self.shortest_timer = FOREVER
         self.ready.clear()
         self.noticed.clear()

@@ -1,0 +1,162 @@
+"""Show the median trial of the plotted point that some flags name, for `trace RUN`."""
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from bench._support.plural import pluralize
+from bench._support.shell_commands import format_arguments, format_command
+from bench.errors import BadInputError, reading
+from bench.report.data.load import load_results
+from bench.report.data.points import (
+    FLAG_COLUMNS,
+    Point,
+    format_flags,
+    list_distinguishing,
+    list_points,
+)
+from bench.run_options import name_flag
+from bench.runs.parse_options import parse_assignments, parse_names, split_words
+from bench.runs.settings import print_notes
+from bench.runs.single_trial import read_trace, repeat_with_log
+from bench.runs.start_or_resume import describe_source_changes
+from bench.runs.storage.reader import read_manifest, read_rows, stored_events
+from bench.runs.stored_trials import describe_corrections
+from bench.trace.print_or_export import show
+from bench.trial.algorithm_names import canonical_name
+from bench.trial.events import Log
+from bench.trial.faults.parser import format_joined, parse_faults
+from bench.trial.faults.spec import read_fault
+from bench.trial.format_names_and_units import algorithm_label, format_time
+from bench.trial.parameter_units import normalize_value
+
+MAX_LISTED = 8  # values or points in a refusal
+
+
+def trace_point(folder: Path, options: Mapping[str, Any], out: Path | None) -> None:
+    """Show the median trial of a point, and name its slowest."""
+    point = find_point(list_points(load_results(folder)), options)
+    stored = stored_events(folder)
+    median = point.choose_median(stored)
+    if median in stored:
+        log = read_trace(folder, median, out)
+    else:
+        log = _repeat(folder, median, options.get("algorithms", ""))
+    show(log, out)
+
+    def describe(trial: int) -> str:
+        time = point.times.get(trial, math.inf)
+        result = f"{point.measure.name.lower()} {format_time(time)}"
+        return f"trial {trial} ({result if math.isfinite(time) else 'no leader'})"
+
+    scenario = log.scenario
+    what = f"{log.label or algorithm_label(scenario.algorithm)}, n={scenario.n}, {scenario.fault}"
+    trials = pluralize(len(point.trials), "trial")
+    notes = [f"{what}: this is the median of {trials}, {describe(median)}"]
+    if median not in stored:
+        notes.append("the run did not keep its events, so it was repeated")
+    if (slowest := point.choose_slowest()) != median:
+        notes.append(f"the slowest is {describe(slowest)}: {_format_lookup(folder, slowest)}")
+    print_notes(notes)
+
+
+def _repeat(folder: Path, trial: int, named: str) -> Log:
+    """Repeat a trial, and warn if today's code is not that of the run."""
+    row, _, log = repeat_with_log(folder, trial, named)
+    if log is None:
+        raise BadInputError(f"trial {trial} has too many events for a trace; choose fewer nodes")
+    manifest = read_manifest(folder)
+    stored = [it for it in read_rows(folder) if it.trial == trial]
+    print_notes(describe_source_changes(manifest, row.algorithm))
+    print_notes(describe_corrections(manifest, stored))
+    return log
+
+
+def _format_lookup(folder: Path, trial: int) -> str:
+    """Return a command whose text ends with the critical path of a trial."""
+    if trial in stored_events(folder):
+        return format_command("trace", folder, trial)
+    settings = read_manifest(folder).settings
+    own = settings.algorithm_arguments if settings else ()
+    return format_command("replay", folder, trial, *own)
+
+
+def find_point(points: Sequence[Point], options: Mapping[str, Any]) -> Point:
+    """Return the only point that has the values of these options."""
+    if not points:
+        raise BadInputError("the run has no valid trial of an algorithm, and so none to trace")
+    typed = dict(_read_flags(options))
+    for name, value in typed.items():
+        alike = [it for it in points if _is_same(name, value, it.flags.get(name, ""))]
+        if not alike and name == "faults":
+            alike = [it for it in points if _abbreviates(value, it.flags[name])]
+        if not alike:
+            values = _list_values(name, [point.flags for point in points])
+            choice = f"choose from {_list_some(values, ' | ')}" if values else "leave it out"
+            flag = format_arguments(*format_flags({name: value}))
+            raise BadInputError(f"{flag}: the run has no such point; {choice}")
+        points = alike
+    # One that differs only by what it does not set, such as a parameter, has no flag of its own
+    choices = [list_distinguishing(point, points) for point in points]
+    plain = [point for point, flags in zip(points, choices, strict=True) if not flags]
+    if len(plain) == 1:
+        return plain[0]
+    if plain:
+        numbers = _list_some([str(it.choose_median(())) for it in plain], ", ")
+        raise BadInputError(f"no flag tells these points apart; name a median trial: {numbers}")
+    raise BadInputError(f"{len(points)} points match; {_ask_for_flags(choices)}")
+
+
+def _ask_for_flags(choices: Sequence[Mapping[str, str]]) -> str:
+    """Say which flags tell some points apart, given those of each."""
+    if len(choices) <= MAX_LISTED:
+        return f"add one of: {' | '.join(format_arguments(*format_flags(it)) for it in choices)}"
+    asked = []
+    for name in dict.fromkeys(name for flags in choices for name in flags):
+        values = _list_some(_list_values(name, choices), "|")
+        asked.append(" ".join(format_flags({name: values})))
+    return f"they differ in {'; '.join(asked)}"
+
+
+def _list_values(name: str, flags: Sequence[Mapping[str, str]]) -> list[str]:
+    values = list(dict.fromkeys(it[name] for it in flags if it.get(name)))
+    return sorted(values, key=int) if name == "nodes" else values
+
+
+def _list_some(values: Sequence[str], separator: str) -> str:
+    shown = [*values[:MAX_LISTED], "..."] if len(values) > MAX_LISTED else values
+    return separator.join(shown)
+
+
+def _read_flags(options: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+    """Yield the typed options under the names that a point has for them, in its order."""
+    for name in options.keys() - {*FLAG_COLUMNS, "param"}:
+        hint = "write it into --faults, as in loss:0.1" if name == "loss" else "leave it out"
+        raise BadInputError(f"{name_flag(name)}: it names no point of a run; {hint}")
+    for name in filter(options.__contains__, FLAG_COLUMNS):
+        yield name, ",".join(split_words(options[name])) if name != "topology" else options[name]
+    for owner, name, text in parse_assignments(options.get("param", ())):
+        yield f"{owner}.{name}", text
+
+
+def _is_same(name: str, typed: str, stored: str) -> bool:
+    """Return whether a typed value is a stored one, in any spelling."""
+    if normalize_value(typed) == normalize_value(stored):
+        return True
+    if name == "algorithms":
+        # A user's file is loaded only if it is typed, and only to learn the name of its class
+        with suppress(BadInputError):
+            return [*map(canonical_name, parse_names(typed))] == [canonical_name(stored)]
+    if name == "faults":
+        with reading("--faults"):
+            keys = [read_fault(format_joined(plan)).key for plan in parse_faults(typed)]
+        return keys == [read_fault(stored).key]
+    return False
+
+
+def _abbreviates(typed: str, stored: str) -> bool:
+    """Return whether a typed fault is a stored one without its last parameters, or its alias."""
+    is_alias = read_fault(typed).is_leader_crash and read_fault(stored).is_leader_crash
+    return is_alias or stored.startswith((f"{typed},", f"{typed}:"))
