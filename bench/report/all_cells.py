@@ -7,7 +7,7 @@ import pandas as pd
 
 from bench.report.data.aggregates import tally_trials
 from bench.report.data.grouping import CELL_COLUMNS, depends_on_delta, read_cells
-from bench.report.data.measures import LEADERLESS
+from bench.report.data.measures import LEADERLESS, MESSAGES
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
 from bench.report.table.grids import Grid, make_grid
@@ -76,12 +76,14 @@ def _list_algorithms(book: Results) -> Iterator[TableLine]:
 def _format_measures(section: Section, baseline: Baseline, name: str) -> TableLine:
     """Format each measure of an algorithm, with its interval and the value of an older run."""
     line = {}
-    for measure, column in section.columns.items():
-        cell = column[name]
+    for measure in section.columns:
+        cell = section.show(measure)[name]
         change = baseline.compare(section, name, cell)
         line[measure.head] = cell.text if cell.quantity else ""
         line[f"{measure.name}, interval"] = cell.interval
         line[f"{measure.name}, before"] = change or ""
+        if measure is MESSAGES:
+            line["Suspicions"] = cell.format_value(cell.omitted) if cell.omitted else ""
     return line
 
 

@@ -96,7 +96,8 @@ def _list_conditions(main: Results, sheets: list[Sheet]) -> Phrases:
     """List the conditions of the trials, and what each algorithm assumes."""
     if not sheets:
         return {}
-    conditions = list_conditions(main, [section for sheet in sheets for section in sheet.sections])
+    sections = [section for sheet in sheets for section in sheet.sections]
+    conditions = list_conditions(main, sections, "Mean messages and median times")
     needs = {sheets[0].label(name): sheets[0].list_needs(name) for name in main.algorithms}
     if phrases := [f"{label} needs {', '.join(own)}" for label, own in needs.items() if own]:
         conditions["Assumptions"] = "; ".join(phrases)

@@ -170,8 +170,8 @@ MESSAGES = Measure(
     "detector sends about its suspicions.",
     stages=(Stage.FIRST_ELECTION, Stage.LEADER_CRASH),
     caveats=(Caveat.PERIODIC,),
-    explanation="plus {} of the failure detector",
-    omission="without detector messages",
+    explanation="plus {} suspicions",
+    omission="without suspicions",
 )
 FAILOVER = Measure(
     name="Failover",

@@ -158,7 +158,7 @@ def _describe_row(chart: PatternChart, row: Property) -> str:
         Property.FAULT_TOLERANCE: f"{chart.time.name.lower()} in ms, median",
         Property.UNIQUENESS: "time with two leaders in ms, in total, worst trial",
         Property.TERMINATION: "trials that ended without one leader that all follow",
-        Property.COST: "mean messages of the elections, without the failure detector's",
+        Property.COST: "mean messages of the elections, without heartbeats and suspicions",
     }
     additions = {
         "; red: some trials ended without a leader": Mark.NO_LEADER in marks,

@@ -10,7 +10,7 @@ from matplotlib.figure import Figure
 from bench.report.data.figure_subsets import trials_at_largest_n
 from bench.report.data.measures import HOPS, MESSAGES
 from bench.report.data.results import Results
-from bench.report.data.statistic import MEDIAN
+from bench.report.data.statistic import MEAN, MEDIAN
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
     MARGINS,
@@ -22,7 +22,6 @@ from bench.report.plots.drawing.layout import (
 )
 from bench.report.plots.drawing.style import algorithm_style, line_weight
 from bench.report.table.cells import Cell, list_cells
-from bench.trial.format_names_and_units import format_count
 
 # In fractions of the panel: between a point and its label, of a character, and of a line
 GAP = 0.025
@@ -31,15 +30,16 @@ LINE = 0.065
 
 
 def plot_messages_by_delays(results: Results) -> Figure:
-    """Plot the median messages against the median message delays, at the largest n with both."""
+    """Plot the mean messages against the median message delays, at the largest n with both."""
     rows = trials_at_largest_n(results).dropna(subset="message_delays")
     fault = rows["fault"].iloc[0]
     n = int(rows["n"].iloc[0])
     results = results.select(results.trials["fault"] == fault)
-    hops, messages = (list_cells(results, it, MEDIAN) for it in (HOPS, MESSAGES))
+    hops = list_cells(results, HOPS, MEDIAN)
+    messages = list_cells(results, MESSAGES, MEAN)
     keys = [it for it in hops if it.n == n and hops[it].value > 0 and messages[it].has_value]
     title = "Messages against hops"
-    subtitle = describe_conditions(results, "medians")
+    subtitle = describe_conditions(results, "mean messages and median hops")
     margins = MARGINS._replace(right=0.15)
     figure, (axis,) = make_panel_figure(title, subtitle, [fault], PANEL, margins=margins)
     labels = {}
@@ -70,8 +70,7 @@ def _draw_point(axis: Axes, name: str, label: str, hops: float, cell: Cell) -> N
         [hops], [cell.value], lengths, zorder=1 + weight, **ink
     ).get_children():
         artist.set_gid(ALGORITHM_GID_PREFIX + name)
-    interval = f"{format_count(cell.low)} to {format_count(cell.high)}"
-    text = f"{label}, {hops:g} hops: {cell.text} ({interval}) messages"
+    text = f"{label}, {hops:g} hops: {cell.format(has_interval=True)} messages"
     add_tooltips(axis, [hops], [cell.value], [text], name)
 
 

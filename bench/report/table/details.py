@@ -1,4 +1,4 @@
-"""Tabulate every measure of a section, with intervals, for the folds of the page."""
+"""Tabulate every measure of a section, with intervals."""
 
 from bench._support.plural import pluralize
 from bench.report.data.measures import DETECTION, MESSAGES, Measure
@@ -12,14 +12,14 @@ from bench.trial.format_names_and_units import capitalize_title
 
 
 def make_detail_grid(sheet: Sheet, section: Section) -> Grid:
-    """Return a row for each algorithm of a section. The best values are marked."""
+    """Return a row for each algorithm of a section. The best times are marked."""
     columns = {}
     for measure in dict.fromkeys([MESSAGES, DETECTION, *section.scored, section.time]):
-        cells = section.columns[measure]
+        cells = section.show(measure)
         if section.has_values(measure):
             columns[_name_column(section, measure)] = {it: _format_cell(cells[it]) for it in cells}
         if measure is MESSAGES:
-            columns["Detector messages"] = list_suspicions(cells)
+            columns["Suspicions"] = list_suspicions(cells)
     if not section.is_uneventful:
         columns["Outcome"] = {name: _format_ending(it) for name, it in section.endings.items()}
     names = sheet.list_algorithms([section])

@@ -22,7 +22,7 @@ TERMS = {
     "election latency": LATENCY_TERM,
     "downtime": "Downtime: the time without a leader that a majority of {voters} follows{others}.",
     "failover": "Failover: from the fault until another node leads.",
-    "detector messages": "Detector messages tell the nodes of the crash; heartbeats do not count.",
+    "suspicions": "Suspicions: the failure detector's messages about the crash, without heartbeats.",
     TWO_LEADERS_HEAD: "“–”: {unseen}.",
     "unfinished": "Unfinished: the trials without one stable leader that all live nodes follow.",
     "succeeded": "Succeeded: all nodes agreed on a stable leader, and there was no split brain.",

@@ -165,7 +165,7 @@ def _score(section: Section, measures: Sequence[Measure], baseline: Baseline) ->
     for measure in measures:
         entries = list_values(section, measure, baseline)
         if measure is MESSAGES and (suspicions := list_suspicions(section.show(MESSAGES))):
-            columns |= {"election messages": entries, "detector messages": suspicions}
+            columns |= {"election messages": entries, "suspicions": suspicions}
         elif measure is LATENCY:
             columns["election latency"] = entries
         elif measure is time:

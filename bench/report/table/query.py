@@ -251,7 +251,7 @@ def _list_fields(point: Point) -> dict[str, Any]:
     omission = f"of the {cell.trials:,} trials that did not fail" if cell.omits_failures else ""
     return {
         "measure": cell.measure.key,
-        **({"statistic": cell.statistic.name} if cell.statistic.percent else {}),
+        **({} if cell.measure.is_pooled else {"statistic": cell.statistic.name}),
         "value": scale * cell.value,
         "low": scale * cell.low,
         "high": scale * cell.high,

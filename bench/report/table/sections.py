@@ -45,7 +45,7 @@ class Section(NamedTuple):
     mean_messages: Column
 
     def show(self, measure: Measure) -> Column:
-        """Return the cells of the open page: the mean of the messages, or any other median.
+        """Return the cells of the page: the mean of the messages, or any other median.
 
         Counts come in steps, such as Raft's 18, 25 and 32, so their median jumps between runs.
         """
