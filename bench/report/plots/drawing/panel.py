@@ -34,8 +34,9 @@ from bench.trace.figure_style_and_save import GREY
 FAILED_HEIGHT = 0.96  # of the crosses for cells without a value, as a fraction of the axes
 MAX_SHIFT = 16  # points between the first and the last of curves that stand side by side
 # The ratio of the largest to the smallest value from which a scale is logarithmic
+LOG_BESIDE_SIZES = 0  # always, since on a linear scale a linear growth would look exponential
 LOG_BESIDE_LOG = 3
-LOG_FOR_TIMES = 10  # which often do not grow with the size
+LOG_FOR_TIMES = 10
 LOG_BESIDE_LINEAR = 30
 MAX_DOTS = 200  # trials in a row; more would only make the file larger
 MANY_DOTS = f"Of more than {MAX_DOTS} trials, the dots are evenly spaced ranks."
@@ -122,6 +123,8 @@ def _scale_measure(axes: Axes, panel: Panel, extents: Sequence[float], headroom:
     which = "y" if panel.has_lines else "x"
     if panel.measure.is_fraction:
         set_percent_scale(axes, which, headroom)
+    elif panel.has_lines and panel.x.name == "n":
+        set_measure_scale(axes, which, extents, LOG_BESIDE_SIZES, headroom)
     else:
         ratio = LOG_BESIDE_LINEAR if axes.get_xscale() == "linear" else LOG_BESIDE_LOG
         if panel.measure.is_time:

@@ -17,6 +17,7 @@ from bench.report.plots.drawing.layout import format_tick, set_ticks
 # Of the mean gap between values; if two are closer, a log scale may spread them better
 MIN_LINEAR_GAP = 0.5
 MAX_RATIO_BESIDE_ZERO = 1000
+MIN_LOG_RATIO = 5  # of the ends of a log scale, so that it has two ticks and magnifies no jitter
 # In fractions of an axis
 TICK_CHARACTER = 0.036
 MARGIN = 0.06
@@ -79,11 +80,11 @@ def set_measure_scale(
     least = min(value for value in positive if value > negligible)
     if min(known, default=0) < 0:  # as a user's measure may be
         _set_limits(axes, which, (min(known), max([0, *known])), headroom)
-    elif most / least <= max_linear_ratio:
+    elif most / least <= max_linear_ratio or not any(known):
         ruler.set_major_locator(MaxNLocator(5, steps=[1, 2, 4, 5, 10]))
         axes.set(**{f"{which}lim": (0, most * (1 + headroom))})
     elif 0 in known:
-        powers = range(round(math.log10(least)), math.ceil(math.log10(most)) + 1)
+        powers = range(math.floor(math.log10(least)), math.ceil(math.log10(most)) + 1)
         _set_log_scale(axes, which, 10.0 ** powers[0], has_zero=True)
         set_ticks(ruler, [0, *(10.0**power for power in powers)])
         _set_limits(axes, which, (0, most), headroom)
@@ -92,7 +93,8 @@ def set_measure_scale(
         # Labels on the x axis stand side by side, so fewer of them fit
         is_short = most / least < (500 if which == "y" else 50)
         ruler.set_major_locator(LogLocator(subs=(1, 2, 5) if is_short else (1,)))
-        _set_limits(axes, which, (least, most), headroom)
+        widening = math.sqrt(max(1.0, MIN_LOG_RATIO * least / most))
+        _set_limits(axes, which, (least / widening, most * widening), headroom)
     ruler.set_minor_locator(NullLocator())
     ruler.set_major_formatter(_format_measure)
 
