@@ -30,6 +30,7 @@ from bench.report.table.outcomes import MEANINGS, TO_THE_END, Outcome
 from bench.report.table.overview import make_overview
 from bench.report.table.pattern_cells import (
     NO_FAULT,
+    NO_MAJORITY,
     NO_MEAN,
     NOT_RUN,
     NOT_SEEN,
@@ -57,6 +58,7 @@ RULE_COLOUR = "#e4e4e4"
 KEYS = {  # to the words in cells
     TO_THE_END: "two still led when a trial ended",
     SAME_TERM: "two nodes won one term, one after the other",
+    NO_MAJORITY: "too few nodes are left for a quorum, so the algorithm correctly waits",
     UNTESTED.text: MEANINGS[Outcome.NOT_TESTED],
     NO_MEAN.text: "most trials did not terminate",
     "heartbeats": "they decide the election, and are not counted",
@@ -165,6 +167,7 @@ def _describe_row(chart: PatternChart, row: Property) -> str:
         "; red: split brain": Mark.TWO_LEADERS in marks,
         "; hollow: a stale leader": Mark.STALE_LEADER in marks,
         f", or {Mark.UNSTABLE.value}": Mark.UNSTABLE in marks,
+        f"; black: {Mark.NO_QUORUM.value}": Mark.NO_QUORUM in marks and row is Property.TERMINATION,
     }
     return measures[row] + "".join(text for text, is_due in additions.items() if is_due)
 
@@ -232,13 +235,14 @@ def _draw_cell(
     if length:  # its outline keeps the shortest bar visible
         axes.add_artist(Rectangle((x, top), length, BAR, fill=not is_stale, linewidth=0.7, **ink))
     colour = GREY if cell.length is None else "black"
-    if cell.mark and not is_stale:
+    if cell.is_failure:
         colour = FAILURE_COLOUR
     _write(axes, (x + length + GAP, y), _format_cell(cell), color=colour)
 
 
 def _format_cell(cell: PatternCell) -> str:
-    if cell.mark is Mark.NO_LEADER and cell.length is None and cell.marked < cell.trials:
+    is_leaderless = cell.mark in (Mark.NO_LEADER, Mark.NO_QUORUM) and cell.length is None
+    if is_leaderless and cell.marked < cell.trials:
         return f"{cell.text} {cell.marked:,}/{cell.trials:,}"
     return f"stale {cell.text}" if cell.mark is Mark.STALE_LEADER else cell.text
 

@@ -8,6 +8,7 @@ import numpy as np
 import pandas as pd
 
 from bench.report.data.aggregates import sends_periodically
+from bench.report.data.classification import Outcome, mark_outcome, mark_served
 from bench.report.data.detection import count_suspicions, has_pulse, read_detector
 from bench.report.data.grouping import (
     CELL_COLUMNS,
@@ -103,12 +104,13 @@ class Cell(NamedTuple):
     detection: Detection = Detection()
     caveat: Caveat | None = None
     is_best: bool = False
-    # Of a time, the part in which the algorithm waited; beside messages, those of the detector
+    # Of a time, the part in which the algorithm waited; beside messages, the suspicions
     extra: float = 0.0
     statistic: Statistic = MEDIAN
-    # What the measure leaves out: the detector's messages, or the median wait (s) for the timeout
+    # What the measure leaves out: the suspicions, or the median wait (s) for the timeout
     # that starts the election
     omitted: float = 0.0
+    is_wrong: bool = False  # whether a trial failed, other than by waiting for a majority
 
     def format_value(self, value: float) -> str:
         """Format a value of its measure, without the unit."""
@@ -220,7 +222,8 @@ class Behaviour(NamedTuple):
     detection: Detection
     caveats: set[Caveat]  # that hold for most of its finished trials
     extras: dict[Measure, float]  # as in `Cell`
-    mean_suspicions: float  # the detector's messages
+    mean_suspicions: float
+    is_wrong: bool  # as in `Cell`
 
     def make_cell(self, measure: Measure, statistic: Statistic, row: Sequence[Any]) -> Cell:
         """Make the cell of a row of the table, which is empty if no trial has the measure."""
@@ -237,6 +240,7 @@ class Behaviour(NamedTuple):
         has_extra = statistic == MEDIAN and measure.explanation
         extra = self.extras.get(measure, 0.0) if has_extra else 0.0
         return cell._replace(
+            is_wrong=self.is_wrong,
             detection=self.detection,
             caveat=caveat,
             extra=extra,
@@ -280,6 +284,7 @@ def _list_behaviours(results: Results) -> dict[CellKey, Behaviour]:
         by_cell.median().fillna(0.0),
     )
     endings = list_endings(results, CELL_COLUMNS)
+    wrong = set(trials.loc[_mark_wrong(trials), CELL_COLUMNS].itertuples(index=False, name=None))
 
     found = {}
     records = zip(results.cell_rows, *map(read_records, frames), means, strict=True)
@@ -292,8 +297,20 @@ def _list_behaviours(results: Results) -> dict[CellKey, Behaviour]:
             detection = Detection._make([*(own[name] for name in TIMINGS), timing, owner])
         caveats = {caveat for caveat, holds in usual.items() if holds}
         ending = endings.get(key, NO_VALID_TRIAL)
-        found[key] = Behaviour(ending, detection, caveats, extras, mean[MESSAGES])
+        found[key] = Behaviour(ending, detection, caveats, extras, mean[MESSAGES], key in wrong)
     return found
+
+
+def mark_waiting(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials that ended without a leader because too few nodes were left for a quorum."""
+    return ~mark_served(trials) & trials["has_quorum"] & trials["no_quorum"].isin([True])
+
+
+def _mark_wrong(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the valid trials that failed, unless they only waited for a majority."""
+    has_failed = mark_outcome(trials, *(it for it in Outcome if it.is_failure))
+    is_excused = mark_outcome(trials, Outcome.NO_LEADER) & mark_waiting(trials)
+    return has_failed & ~is_excused & ~trials["invalid"]
 
 
 def _mark_caveats(trials: pd.DataFrame, periodic: set[str]) -> pd.DataFrame:

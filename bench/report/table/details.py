@@ -5,7 +5,6 @@ from bench.report.data.measures import DETECTION, MESSAGES, Measure
 from bench.report.table.cells import Cell
 from bench.report.table.entries import fill_columns, list_suspicions
 from bench.report.table.grids import Entry, Grid, Tone
-from bench.report.table.outcomes import Ending
 from bench.report.table.sections import Section
 from bench.report.table.sheets import Sheet
 from bench.trial.format_names_and_units import capitalize_title
@@ -21,7 +20,9 @@ def make_detail_grid(sheet: Sheet, section: Section) -> Grid:
         if measure is MESSAGES:
             columns["Suspicions"] = list_suspicions(cells)
     if not section.is_uneventful:
-        columns["Outcome"] = {name: _format_ending(it) for name, it in section.endings.items()}
+        columns["Outcome"] = {
+            name: _format_ending(it) for name, it in section.show(MESSAGES).items()
+        }
     names = sheet.list_algorithms([section])
     title = f"{capitalize_title(section.format_row_title(MESSAGES))}, {pluralize(sheet.n, 'node')}"
     return Grid(title, [*map(sheet.label, names)], fill_columns("", columns, names))
@@ -37,7 +38,7 @@ def _format_cell(cell: Cell) -> Entry:
     return Entry(cell.format(has_interval=True), tone, tooltip=cell.explanation)
 
 
-def _format_ending(ending: Ending) -> Entry:
-    first, *others = ending.details
-    tone = Tone.FAILURE if ending.outcome.is_failure else Tone.PLAIN
+def _format_ending(cell: Cell) -> Entry:
+    first, *others = cell.ending.details
+    tone = Tone.FAILURE if cell.is_wrong else Tone.PLAIN
     return Entry(first, tone, "\n".join(others))

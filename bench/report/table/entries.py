@@ -61,7 +61,7 @@ def list_values(section: Section, measure: Measure, baseline: Baseline) -> Entri
     entries = {}
     for name, cell in section.show(measure).items():
         before = _format_before(baseline.compare(section, name, cell))
-        tone = Tone.FAILURE if _shows_failures(cell) else Tone.PLAIN
+        tone = Tone.FAILURE if _shows_failures(cell) and cell.is_wrong else Tone.PLAIN
         below = "\n".join(filter(None, [_format_wait(cell), before]))
         entries[name] = Entry(_format_value(cell), tone, below, _format_tooltip(cell))
     return entries

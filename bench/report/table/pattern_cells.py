@@ -12,7 +12,7 @@ from bench.report.data.classification import Outcome, mark_outcome, mark_served,
 from bench.report.data.grouping import CELL_COLUMNS, CellKey, read_cells
 from bench.report.data.measures import Caveat
 from bench.report.data.results import Results, once
-from bench.report.table.cells import Cell
+from bench.report.table.cells import Cell, mark_waiting
 from bench.report.table.outcomes import (
     TO_THE_END,
     Ending,
@@ -25,6 +25,7 @@ from bench.trial.execution_record import StopReason
 from bench.trial.format_names_and_units import NOT_TESTED
 
 SAME_TERM = "same term"  # of two leaders that never overlapped
+NO_MAJORITY = "no majority"  # in place of the downtime of an algorithm that waits for one
 
 
 class Property(Enum):
@@ -63,6 +64,11 @@ class PatternCell(NamedTuple):
     marked: int = 0  # trials that have the mark
     trials: int = 0
     is_tested: bool = True
+
+    @property
+    def is_failure(self) -> bool:
+        """Return whether it has a mark that a correct algorithm would not have."""
+        return self.mark is not None and not self.mark.is_by_design
 
 
 NOT_SEEN = PatternCell("–")
@@ -122,7 +128,7 @@ def list_tallies(results: Results) -> dict[CellKey, Tally]:
         "unstable": is_unstable,
         "stopped": is_stopped,
         "guarded": trials["guard"] != "",
-        "without_quorum": is_leaderless & trials["has_quorum"] & trials["no_quorum"].isin([True]),
+        "without_quorum": mark_waiting(trials),
     }
     lengths = {"split_s": overlap.where(is_split), "stale_s": overlap.where(is_stale)}
     cells: Any = [trials[key] for key in CELL_COLUMNS]
@@ -135,13 +141,16 @@ def measure_fault_tolerance(time: Cell, tally: Tally) -> PatternCell:
     """Return the median downtime, with a mark if some trial ended without a leader."""
     if not tally.reached:
         return UNTESTED
-    mark = Mark.NO_LEADER if tally.leaderless else None
+    mark = None
+    if tally.leaderless:
+        mark = Mark.NO_QUORUM if tally.without_quorum == tally.leaderless else Mark.NO_LEADER
     if time.has_value:
         return PatternCell(
             time.text, time.value, mark, tally.leaderless, time.ending.trials, tally.tested > 0
         )
     if mark:
-        return PatternCell("no leader", None, mark, tally.leaderless, time.ending.trials)
+        text = NO_MAJORITY if mark is Mark.NO_QUORUM else "no leader"
+        return PatternCell(text, None, mark, tally.leaderless, time.ending.trials)
     if tally.guarded:
         return PatternCell("stopped", None, Mark.GUARD, tally.guarded, time.ending.trials)
     return NOT_TIMED if tally.tested else UNTESTED

@@ -9,7 +9,7 @@ from bench.report.table.entries import TWO_LEADERS_HEAD, define_terms
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.ideas import explain_reruns
 from bench.report.table.overview import Overview
-from bench.report.table.pattern_cells import NOT_RUN, Mark, PatternCell, Property
+from bench.report.table.pattern_cells import NO_MAJORITY, NOT_RUN, Mark, PatternCell, Property
 from bench.report.table.patterns import Pattern, make_pattern_chart, measure_section
 from bench.trial.cut_outcome import REPEATED_ELECTIONS
 from bench.trial.failure_detector import Detector
@@ -95,9 +95,10 @@ def _format_cell(row: Property, cell: PatternCell) -> Entry:
     if cell.mark is None:
         return Entry(text, Tone.NOTE if cell.length is None else Tone.PLAIN)
     remark = REMARKS.get(cell.mark, "").format(f"{cell.marked:,} of {cell.trials:,}")
-    if remark.startswith(text):
-        return Entry(remark, Tone.FAILURE)
-    return Entry(text, Tone.PLAIN if cell.mark is Mark.STALE_LEADER else Tone.FAILURE, remark)
+    tone = Tone.FAILURE if cell.is_failure else Tone.PLAIN
+    if remark.startswith(text) or text == NO_MAJORITY:
+        return Entry(remark, tone)
+    return Entry(text, tone, remark)
 
 
 def explain_gap(results: Results, algorithm: str, fault: str) -> str:
