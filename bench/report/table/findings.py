@@ -1,20 +1,37 @@
-"""Say what the figure of the failure patterns shows of each property, from its cells alone."""
+"""Write the opening lines: the range of the messages, and what each property showed.
+
+Those on the properties come from the cells of the figure of the failure patterns alone.
+"""
 
 import math
 from collections import defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from bench._support.plural import pluralize
+from bench.report.data.measures import MESSAGES
 from bench.report.data.results import Results
 from bench.report.table.outcomes import TO_THE_END
-from bench.report.table.pattern_cells import NOT_TIMED, Mark, PatternCell, Property
+from bench.report.table.overview import make_overview
+from bench.report.table.pattern_cells import NOT_TIMED, Mark, PatternCell, Property, measure_cost
 from bench.report.table.patterns import Pattern, PatternChart, make_pattern_chart
+from bench.report.table.sections import Section, list_sections
 from bench.report.table.winner_sentences import describe_winners
-from bench.trial.format_names_and_units import capitalize, join_names, name_some, spell_number
+from bench.trial.format_names_and_units import (
+    capitalize,
+    capitalize_title,
+    join_names,
+    name_some,
+    spell_number,
+)
 
 NOTHING_FAILED = {
     Property.UNIQUENESS: "no trial had two leaders",
     Property.TERMINATION: "every trial ended with one leader",
+}
+FAILED_ELSEWHERE = {
+    Property.UNIQUENESS: "Two leaders also occurred under {}.",
+    Property.TERMINATION: "Trials also ended without one leader under {}.",
 }
 
 
@@ -30,14 +47,44 @@ class Finding(NamedTuple):
 
 
 def list_findings(book: Results) -> list[Finding]:
-    """Describe the three properties, and on a graph first who won."""
+    """Describe the messages and the three properties, and on a graph first who won."""
     chart = make_pattern_chart(book)
     if chart is None or book.valid.empty:
         return []
     findings = describe_chart(chart)
+    if messages := _describe_messages(book):
+        findings.insert(0, Finding(MESSAGES.name, messages))
     if winners := describe_winners(book):
         findings.insert(0, Finding("Who won", " ".join(map(capitalize, winners))))
     return findings
+
+
+def _describe_messages(book: Results) -> str | None:
+    """Give the range of the mean messages in a first election, or else under the first fault."""
+    overview = make_overview(book)
+    assert overview is not None
+    sheet = overview.sheet
+    counted = [it for it in (*sheet.leading, *sheet.sections) if _list_counts(it)]
+    if not counted:
+        return None
+    # Algorithms differ most in large clusters, but the range must not lose one that stopped early
+    sizes = [it for it in list_sections(book.main) if it.conditions == counted[0].conditions]
+    section = max(sizes, key=lambda it: (len(_list_counts(it)), it.n))
+    counts = _list_counts(section)
+    labels = {name: sheet.label(name) for name in overview.names}
+    labels |= {name: sheet.label(name) for name in counts}
+    text = f"{_format_ends(labels, counts)} among {pluralize(section.n, 'node')}"
+    if any(cell.omitted for cell in section.show(MESSAGES).values()):
+        text += f", {MESSAGES.omission}"
+    if others := [label for name, label in labels.items() if name not in counts]:
+        text += f"; no count for {name_some(others)}"
+    return f"{capitalize_title(section.title)}: {text}."
+
+
+def _list_counts(section: Section) -> dict[str, PatternCell]:
+    """Return the mean messages of the algorithms that have one."""
+    cells = section.show(MESSAGES).items()
+    return {name: measure_cost(cell) for name, cell in cells if cell.has_value}
 
 
 def describe_chart(chart: PatternChart) -> list[Finding]:
@@ -50,14 +97,21 @@ def describe_chart(chart: PatternChart) -> list[Finding]:
 
 
 def _describe_property(chart: PatternChart, row: Property) -> Iterator[str]:
-    """Name the worst column, then any that adds an algorithm, then what is open."""
+    """Name the worst column, then any that adds an algorithm, then what is left or open."""
     named = set[Hashable]()
+    cited = set[str]()  # conditions, of which several sizes count once
     for pattern in sorted(chart.patterns, key=lambda it: _weigh(it, row), reverse=True):
         marks = pattern.list_marks([row])
         # A fault must not take the blame for what also happens without one
         if marks - named or (marks and not pattern.has_fault):
             named |= marks
+            cited.add(pattern.section.conditions.name)
             yield f"{pattern.title}: {'; '.join(_describe_marks(chart, pattern, row))}."
+    # Otherwise the patterns that are not named would pass for harmless
+    failed = {it.section.conditions.name for it in chart.patterns if it.list_marks([row])}
+    if count := len(failed - cited):
+        others = f"{spell_number(count)} other pattern{'s' if count > 1 else ''}"
+        yield FAILED_ELSEWHERE[row].format(others)
     tested = [own for own in chart.patterns if any(it.is_tested for it in own.cells[row].values())]
     if tested and not named:
         text = NOTHING_FAILED[row]
@@ -105,7 +159,9 @@ def _describe_downtime(chart: PatternChart) -> Iterator[str]:
     pattern = min(faulty, key=order)
     cells = {name: pattern.get(Property.FAULT_TOLERANCE, name) for name in chart.labels}
     timed = {name: it for name, it in cells.items() if it.is_tested and it.length is not None}
-    clauses = [_describe_range(chart, timed)] if timed else []
+    clauses = []
+    if timed:
+        clauses.append(f"{_format_ends(chart.labels, timed, ' ms')} of {chart.time.name.lower()}")
     # Who is quickest depends on the size, and a title names only a size other than the table's
     if timed and chart.has_other_sizes and pattern.section.n == chart.n:
         clauses[0] += f" among {chart.n:,} nodes"
@@ -121,13 +177,16 @@ def _has_downtime(pattern: Pattern) -> bool:
     return any(cell.is_tested and (cell.length or cell.mark) for cell in cells)
 
 
-def _describe_range(chart: PatternChart, cells: dict[str, PatternCell]) -> str:
+def _format_ends(
+    labels: Mapping[str, str], cells: Mapping[str, PatternCell], unit: str = ""
+) -> str:
+    """Format the smallest and the largest value of some cells, each with its algorithms."""
     ascending = sorted(cells.values(), key=lambda cell: cell.length or 0.0)
     ends = []
     for text in dict.fromkeys([ascending[0].text, ascending[-1].text]):
-        labels = [chart.labels[name] for name, cell in cells.items() if cell.text == text]
-        ends.append(f"{text} ms ({name_some(labels)})")
-    return f"{' to '.join(ends)} of {chart.time.name.lower()}"
+        who = name_some([labels[name] for name, cell in cells.items() if cell.text == text])
+        ends.append(f"{text}{unit} ({who})")
+    return " to ".join(ends)
 
 
 def _list_marked(pattern: Pattern, row: Property) -> list[str]:
