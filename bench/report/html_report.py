@@ -41,6 +41,7 @@ from bench.report.table.grids import Grid, make_grid
 from bench.report.table.growth import GROWTH_NOTE
 from bench.report.table.overview import explain_graph, make_overview
 from bench.report.table.pattern_grids import list_pattern_grids
+from bench.report.table.patterns import format_open_headline
 from bench.report.table.warnings import list_warnings
 from bench.report.terminal_summary import summary_table
 from bench.trace.player import format_script_data
@@ -86,7 +87,7 @@ def _view_open_part(results: Results) -> dict[str, Any]:
     sweep = summarise_sweep(results, is_brief=True)
     # The tables of a sweep replace the overview, but do not show an older run
     overview = None if sweep.is_complete and results.before is None else make_overview(book)
-    headline = overview.headline if overview else sweep.headline
+    headline = format_open_headline(overview) if overview else sweep.headline
     if overview:  # which has the same numbers; a fold has the sweep's tables
         sweep = AxisSummary()
     tables = [overview.grid] if overview and overview.groups else []

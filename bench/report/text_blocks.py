@@ -23,6 +23,7 @@ from bench.report.table.grids import Entry, Grid, Tone
 from bench.report.table.growth import explain_growth
 from bench.report.table.overview import Overview, explain_graph, make_overview
 from bench.report.table.pattern_grids import explain_pattern_grids, list_pattern_grids
+from bench.report.table.patterns import format_open_headline
 from bench.report.table.warnings import list_warnings
 
 Block = Entry | Grid | Finding
@@ -38,7 +39,7 @@ def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
     sweep = summarise_sweep(results, is_brief)
     overview = None if sweep.is_complete else make_overview(book)
     blocks = list[Block]()
-    if is_brief and (headline := overview.headline if overview else sweep.headline):
+    if is_brief and (headline := format_open_headline(overview) if overview else sweep.headline):
         blocks.append(Entry(headline, Tone.TITLE))
     findings = list_findings(book)
     blocks += findings

@@ -106,7 +106,8 @@ def plot_failure_patterns(book: Results, width: float = PAGE_WIDTH) -> Figure:
     notes += define_terms(book, [chart.time.key])
     notes += explain_reruns(labels.values())
     title = f"Failure patterns among {pluralize(chart.n, 'node')}"
-    figure = ReportFigure(Heading(title, " ".join([f"{overview.headline}.", *notes])), width, 1)
+    headline = overview.format_headline(pattern.section for pattern in chart.patterns)
+    figure = ReportFigure(Heading(title, " ".join([f"{headline}.", *notes])), width, 1)
     figure.notes = notes
     heights = {}
     for band in bands:

@@ -1,7 +1,7 @@
 """Make the table with which the page, the terminal and Markdown open: a row for each algorithm."""
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
@@ -50,11 +50,11 @@ class Overview(NamedTuple):
     names: list[str]  # of the algorithms in its rows
     groups: list[Group]
 
-    @property
-    def headline(self) -> str:
-        sections = self.sheet.sections
-        counts = [ending.trials for section in sections for ending in section.endings.values()]
-        where = format_headline(self.sheet.results, sections)
+    def format_headline(self, shown: Iterable[Section]) -> str:
+        """Say where it ran, and how many trials its algorithms have in the sections `shown`."""
+        endings = [item for section in shown for item in section.endings.items()]
+        counts = [it.trials for name, it in endings if name in self.sheet.results.algorithms]
+        where = format_headline(self.sheet.results, self.sheet.sections)
         return f"{where} · mean messages and median times of {format_trial_counts(counts)}"
 
     def label(self, name: str) -> str:

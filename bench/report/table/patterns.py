@@ -1,6 +1,6 @@
 """Choose the columns of the figure of the failure patterns, and fill them with their cells.
 
-The figure, its values as text, and the three lines above the overview read only the result.
+The figure, its values as text, and the lines on the three properties read only the result.
 """
 
 from collections import Counter
@@ -27,6 +27,7 @@ from bench.report.table.pattern_cells import (
     measure_uniqueness,
 )
 from bench.report.table.sections import Section, list_sections, order_algorithms
+from bench.report.table.sheets import list_sheets
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import capitalize_title, fault_title, spell_number
 
@@ -108,6 +109,16 @@ def make_pattern_chart(book: Results) -> PatternChart | None:
         omits_cuts=any(read_fault(fault).is_every_cut for fault in faults),
         has_other_sizes=any(pattern.section.n != overview.sheet.n for pattern in measured),
     )
+
+
+def format_open_headline(overview: Overview) -> str:
+    """Return the subtitle of a report. It counts the trials at every size, and under loss."""
+    book = overview.book
+    chart = make_pattern_chart(book)
+    assert chart is not None
+    sections = [section for sheet in list_sheets(book.main) for section in sheet.sections]
+    sections += [pattern.section for pattern in chart.patterns]
+    return overview.format_headline([*sections, *list_sections(select_simulated_loss(book))])
 
 
 def measure_section(results: Results, section: Section, time: Measure) -> Cells:
