@@ -88,7 +88,7 @@ def _view_open_part(results: Results) -> dict[str, Any]:
     # The tables of a sweep replace the overview, but do not show an older run
     overview = None if sweep.is_complete and results.before is None else make_overview(book)
     headline = format_open_headline(overview) if overview else sweep.headline
-    if overview:  # which has the same numbers; a fold has the sweep's tables
+    if overview:  # which has the same numbers
         sweep = AxisSummary()
     tables = [overview.grid] if overview and overview.groups else []
     findings = list_findings(book)
@@ -109,7 +109,8 @@ def _view_open_part(results: Results) -> dict[str, Any]:
         # Their figure has no room for the values of an older run
         "compared_patterns": list_pattern_grids(overview) if overview and book.before else [],
         "cut_charts": list_cut_charts(results.cuts),
-        "folds_cuts": bool(overview and overview.is_digest),  # only their commands
+        # The heading and the opening lines describe the other trials
+        "folds_cuts": len(results.cuts.trials) < len(results.trials),
         "cut_notes": list_cut_notes(results.cuts),
     }
 
@@ -185,8 +186,7 @@ def build_report(
         context["figures"] = group_by_place(wait())
     if every:
         _write_race(folder, context["matrices"])
-    drawn = (folder / "figures").glob("*.[ps][nv]g")
-    context["files"] = sorted(file.name for file in drawn)
+    context["files"] = sorted(file.name for file in (folder / "figures").glob("*.svg"))
 
     page = folder / "report.html"
     replace_file(page, render_page(context).encode())

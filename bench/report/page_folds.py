@@ -10,27 +10,22 @@ from bench.report.data.figure_subsets import (
 )
 from bench.report.data.results import Results
 from bench.report.narrative.clocks import describe_clock_check
-from bench.report.table.axis_summary import list_size_grids, summarise_sweep
 from bench.report.table.condition_phrases import Phrases, list_conditions
 from bench.report.table.details import make_detail_grid
-from bench.report.table.entries import explain_outcomes
 from bench.report.table.grids import Grid
-from bench.report.table.overview import Overview, make_overview
-from bench.report.table.pattern_grids import explain_pattern_grids, list_pattern_grids
-from bench.report.table.sections import Section
-from bench.report.table.sheets import Sheet, default_sheet, list_sheets
+from bench.report.table.growth import explain_growth
+from bench.report.table.overview import make_overview
+from bench.report.table.sheets import Sheet, default_sheet, list_sheets, make_growth_grid
+from bench.report.table.simulation_grid import SimulationTable, tabulate_simulation
 from bench.report.table.warnings import describe_failures
 
 
 class FoldedTables(NamedTuple):
-    """The tables and notes of the three folds, in their order."""
+    """The tables and notes of the folds, in their order."""
 
-    faults: list[Grid]
-    fault_notes: list[str]
-    growth: list[Grid]
-    simulation: Overview | None  # of the simulated trials beside measured ones
-    simulated: list[Grid]
-    simulated_notes: list[str]
+    growth: Grid | None
+    growth_notes: list[str]
+    simulation: SimulationTable | None  # of the simulated trials beside measured ones
     conditions: Phrases
     bare_pipes: list[Grid]
     failures: str | None  # how many trials of the whole run failed
@@ -40,39 +35,20 @@ def collect_folded_tables(results: Results) -> FoldedTables:
     """Tabulate what the open page leaves out."""
     book = results.textbook
     sheets = list_sheets(book.main)
-    details = list(_list_details(book.main))
-    faults = [grid for section, grid in details if not section.conditions.is_first]
-    for section, grid in _list_details(select_simulated_loss(book)):
-        if section.conditions.spec.loss:
-            faults.append(grid._replace(title=f"{grid.title}, simulated"))
-
-    growth = list(summarise_sweep(results).grids)
-    if sheets and not growth:
-        growth = list_size_grids(default_sheet(sheets))
-    growth += [grid for section, grid in details if section.conditions.is_first]
-
+    growth = make_growth_grid(sheets)
+    orders = [entry.text for column in growth.columns for entry in column.entries] if growth else []
     simulation = make_overview(_select_simulation(book))
-    simulated = []
-    simulated_notes = []
-    if simulation:
-        patterns = list_pattern_grids(simulation)
-        simulated = [grid for grid in (simulation.grid, *patterns) if grid.columns]
-        notes = [*simulation.notes, *explain_pattern_grids(simulation.book, patterns)]
-        simulated_notes = [*dict.fromkeys(notes), *explain_outcomes(simulated)]
     return FoldedTables(
-        faults=faults,
-        fault_notes=explain_outcomes(faults),
         growth=growth,
-        simulation=simulation,
-        simulated=simulated,
-        simulated_notes=simulated_notes,
+        growth_notes=list(explain_growth(orders)),
+        simulation=tabulate_simulation(simulation) if simulation else None,
         conditions=_list_conditions(book.main, sheets),
-        bare_pipes=[grid for _, grid in _list_details(book.bare_pipes)],
+        bare_pipes=list(_list_details(book.bare_pipes)),
         failures=describe_failures(book),
     )
 
 
-def _list_details(results: Results) -> Iterator[tuple[Section, Grid]]:
+def _list_details(results: Results) -> Iterator[Grid]:
     """Yield a table for each fault: at the size of the overview, or else at its largest one."""
     sheets = list_sheets(results)
     seen = set()
@@ -80,7 +56,7 @@ def _list_details(results: Results) -> Iterator[tuple[Section, Grid]]:
         for section in sheet.sections:
             if section.conditions not in seen:
                 seen.add(section.conditions)
-                yield section, make_detail_grid(sheet, section)
+                yield make_detail_grid(sheet, section)
 
 
 def _select_simulation(book: Results) -> Results:

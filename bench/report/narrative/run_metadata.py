@@ -76,18 +76,12 @@ def list_facts(results: Results) -> list[tuple[str, str]]:
     hop = manifest.hop_s
     versions = manifest.versions.items()
     facts = {
-        "Run": manifest.run,
         "Started": manifest.created,
         "Continued": _format_continued(manifest.continued),
         "Revision": manifest.revision,
         **{f"Revision of {name}": it for name, it in manifest.revisions.items()},
-        "Engine": results.engine,
         "Trials each": _format_repetitions(results, grids),
         "Seed": _join_distinct(grid.seed for grid in grids),
-        "Ids": _join_distinct(grid.ids for grid in grids),
-        "Initiators": _join_distinct(grid.initiators for grid in grids),
-        "Dead from the start": ", ".join(map(str, grids[0].dead)) if grids else "",
-        "Failure detector": _join_distinct(grid.detector for grid in grids),
         "Heartbeats": _format_heartbeats(results),
         "Parameters": _join_distinct(_list_parameters(grids)),
         "Scheduling policy": manifest.policy,

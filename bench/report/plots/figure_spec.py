@@ -23,10 +23,9 @@ class Place(StrEnum):
     TOP = auto()  # above the table
     OPENING = auto()  # below it
     PATTERNS = auto()
-    CUTS = auto()  # the page draws these bars itself, so that they wrap
-    FAULTS = auto()  # in a fold, like the next three
+    CUTS = auto()  # the page draws these bars itself, so that they wrap; in a fold unless alone
+    FAULTS = auto()  # in a fold, like the next two
     GROWTH = auto()
-    SIMULATION = auto()
     RESOURCES = auto()
     FILES = auto()  # not on the page, like the next
     ON_REQUEST = auto()  # only `report --figures` and `draw` have it

@@ -84,8 +84,8 @@ def all_if_any_fails(run: Results) -> Results:
 
 
 def one_fault(run: Results) -> Results:
-    """Select a leader crash or else another fault, with the simulations of the same cells."""
-    return _add_simulated(run.textbook, at_table_size(_select_downtimes)(run).trials)
+    """Select a leader crash or else another fault, at the size of the overview."""
+    return at_table_size(_select_downtimes)(run)
 
 
 def one_fault_at_small_sizes(run: Results) -> Results:
@@ -219,6 +219,11 @@ def is_no_sweep_at_one_size(part: Results) -> bool:
 def is_whole_run(part: Results) -> bool:
     """Return whether the run has no other size and no other pattern."""
     return len(part.main.trials) == len(part.whole.main.trials)
+
+
+def has_all_algorithms(part: Results) -> bool:
+    """Return whether no algorithm is missing, which would look as if it had no such cost."""
+    return len(part.algorithms) == len(part.whole.plotted.algorithms)
 
 
 def has_fault(part: Results) -> bool:

@@ -144,6 +144,14 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         place=Place.PATTERNS,
         on_phone=partial(plot_failure_patterns, width=PHONE_WIDTH),
     ),
+    FigureSpec(
+        "simulated_succeeded_by_loss",
+        filters.simulated_loss,
+        [measures.SUCCEEDED],
+        "loss",
+        place=Place.PATTERNS,
+        caption="Simulated. Success: all live nodes agree on one leader, with no split brain.",
+    ),
     FigureFamily(filters.cuts, list_smaller_cuts),
     FigureSpec("every_cut", filters.cuts, kind=plot_every_cut, place=Place.CUTS),
     # -- the fold of the faults ------------------------------------------------------------------
@@ -164,14 +172,6 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         title="Failover time",
     ),
     FigureSpec(
-        "downtime_by_share",
-        filters.one_fault_at_small_sizes,
-        [DOWNTIME],
-        "algorithm",
-        kind=Kind.DISTRIBUTION,
-        place=Place.FAULTS,
-    ),
-    FigureSpec(
         "leaders_by_time",
         filters.median_trials,
         kind=plot_median_trials,
@@ -179,14 +179,6 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         when=filters.has_fault,
         caption="For each algorithm, the stored trial nearest to the median. "
         "▼: a fault begins or ends.",
-    ),
-    FigureSpec(
-        "simulated_succeeded_by_loss",
-        filters.simulated_loss,
-        [measures.SUCCEEDED],
-        "loss",
-        place=Place.FAULTS,
-        caption="Simulated. Success: all live nodes agree on one leader, with no split brain.",
     ),
     # -- the fold of growth and theorems ---------------------------------------------------------
     FigureSpec(
@@ -206,7 +198,7 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         kind=plot_bounds_by_n,
         place=Place.GROWTH,
         caption="Markers: measured means. Pale: the theorem's mean. Dashed: its best and worst "
-        "case. Dotted: lower bounds.",
+        "case. Dotted: lower bounds. A theorem applies only with the default parameters.",
     ),
     FigureSpec(
         "latency_by_share",
@@ -217,41 +209,48 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         place=Place.GROWTH,
         when=filters.has_tail,
     ),
-    FigureSpec(
-        "messages_by_delays",
-        having("message_delays", largest(filters.elections)),
-        kind=plot_messages_by_delays,
-        place=Place.GROWTH,
-        caption="Hops: the message delays until all nodes agree, on equally fast links.",
-    ),
-    FigureSpec(
-        "simulated_messages_by_n", filters.simulated_elections, [MESSAGES], place=Place.SIMULATION
-    ),
     # -- the fold of the method and the resources ------------------------------------------------
     FigureSpec(
-        "bytes_by_n",
-        first_fault(having("bytes", filters.elections)),
-        [measures.BYTES, measures.MESSAGE_SIZE],
-        place=Place.RESOURCES,
-        caption="The encoded payload of an election and of its mean message, without heartbeats.",
-    ),
-    FigureSpec(
-        "cost_by_n",
+        "resources_by_n",
         first_fault(filters.undelayed_elections),
-        [measures.CPU_TIME, measures.MEMORY, measures.BUSIEST, measures.SWITCHES],
+        [measures.BYTES, measures.CPU_TIME],
         place=Place.RESOURCES,
-        title="The cost of one node",
-        caption="Memory is what a node does not share (USS), and switches are context switches. "
-        "Own heartbeats count, too.",
+        caption="Bytes are the payload of a whole election, without heartbeats. CPU time is that "
+        "of one node.",
     ),
     FigureSpec(
         "idle_traffic_by_n",
         filters.idle,
         [measures.IDLE_MESSAGES, measures.IDLE_BYTES],
         place=Place.RESOURCES,
+        when=filters.has_all_algorithms,
         caption="What the whole cluster sends while it has a leader and nothing fails.",
     ),
     # -- only with `report --figures` ------------------------------------------------------------
+    FigureSpec(
+        "downtime_by_share",
+        filters.one_fault_at_small_sizes,
+        [DOWNTIME],
+        "algorithm",
+        kind=Kind.DISTRIBUTION,
+    ),
+    FigureSpec(
+        "messages_by_delays",
+        having("message_delays", largest(filters.elections)),
+        kind=plot_messages_by_delays,
+    ),
+    FigureSpec("simulated_messages_by_n", filters.simulated_elections, [MESSAGES]),
+    FigureSpec(
+        "bytes_by_n",
+        first_fault(having("bytes", filters.elections)),
+        [measures.BYTES, measures.MESSAGE_SIZE],
+    ),
+    FigureSpec(
+        "cost_by_n",
+        first_fault(filters.undelayed_elections),
+        [measures.CPU_TIME, measures.MEMORY, measures.BUSIEST, measures.SWITCHES],
+        title="The cost of one node",
+    ),
     FigureSpec("downtime_by_pattern", filters.patterns, [DOWNTIME], "algorithm"),
     FigureSpec("failover_by_pattern", filters.patterns, [measures.TIME], "algorithm"),
     FigureSpec("messages_by_pattern", filters.patterns, [MESSAGES], "algorithm"),

@@ -28,6 +28,7 @@ class RenderedFigure(NamedTuple):
     place: Place
     phone_panels: Sequence[FigurePanel] = ()  # that replace the others on a narrow screen
     link: str | None = None  # to its file, in place of the panels
+    has_small_panels: bool = False
 
     @property
     def is_broad(self) -> bool:
@@ -80,6 +81,7 @@ def split_figure(
         stem = f"{spec.stem}-{len(parts) + 1}" if parts else spec.stem
         own = [panels[number] for number in numbers]
         part = RenderedFigure(stem, caption, own, title, [*dict.fromkeys(notes)], place)
+        part = part._replace(has_small_panels=figure.has_small_panels)
         parts.append(_link_if_large(part, f"figures/{spec.stem}.svg"))
     return parts
 

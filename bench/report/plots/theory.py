@@ -1,8 +1,10 @@
 """Plot the measured messages beside the theorems' cases and the lower bounds."""
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator
 from functools import partial
+from operator import attrgetter
 
 import numpy as np
 from matplotlib.figure import Figure
@@ -23,11 +25,37 @@ LOWER_BOUND = {"linewidth": 1.1, "linestyle": "dotted"}
 
 
 def plot_bounds_by_n(results: Results) -> Figure:
-    """Plot messages against n with the theorems' curves and lower bounds, a panel per fault."""
+    """Plot messages against n with the theorems' curves and lower bounds, by algorithm."""
     x = "n" if results.trials["n"].nunique() > 1 else "algorithm"
     table = tabulate(results, [MESSAGES], x, MEAN)
+    is_small = any(panel.has_lines for panel in table.panels)
+    if is_small:
+        table = table.keep(_split_by_algorithm(results, table.panels))
     title = "Messages, theorems and lower bounds"
-    return plot_table(table, title, "", partial(_label, results), partial(_list_guides, results))
+    guides = partial(_list_guides, results)
+    figure = plot_table(table, title, "", partial(_label, results), guides, is_small=is_small)
+    # Without any guide, it only repeats the messages by size
+    is_repetition = not any(guide for panel in table.panels for guide in guides(panel))
+    figure.panel_infos = [it._replace(coincides=is_repetition) for it in figure.panel_infos]
+    return figure
+
+
+def _split_by_algorithm(results: Results, panels: list[Panel]) -> list[Panel]:
+    """Give each algorithm a panel for every pattern with a theorem, or else for one pattern."""
+    by_name = defaultdict[str, list[Panel]](list)
+    for panel in filter(attrgetter("has_lines"), panels):
+        for curve in panel.curves:
+            by_name[curve.name].append(panel._replace(curves=[curve]))
+
+    def has_theorem(panel: Panel) -> bool:
+        return any(guide.name for guide in _list_guides(results, panel))
+
+    chosen = []
+    for own in by_name.values():
+        # Most lower bounds are for elections that all nodes start
+        usual = min(own, key=lambda it: it.sections[0].conditions.initiators != "all")
+        chosen += [*filter(has_theorem, own)] or [usual]
+    return [panel for panel in chosen if panel.has_lines]
 
 
 def _list_guides(results: Results, panel: Panel) -> Iterator[Guide]:

@@ -14,7 +14,8 @@ The page, the terminal, Markdown, LaTeX, the notebook and the main plots only re
     patterns        the patterns and sizes that their figure shows
     pattern_grids   its values as text
     details     every measure of a section
-    findings    the three lines above the overview, from those cells alone
+    simulation_grid     the simulated algorithms under each fault
+    findings    the lines above the overview
     winner_sentences    which node of a graph was elected
     cluster_projection  what the elections would take on other clusters
 

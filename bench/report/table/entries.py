@@ -13,6 +13,7 @@ from bench.report.table.sections import Column, Section
 from bench.trial.format_names_and_units import format_trial_counts, name_some
 
 Entries = dict[str, Entry]  # a column, by algorithm
+NO_VALUE = "—"
 NOT_RUN = Entry("not run", Tone.NOTE)
 LATENCY_TERM = "Election latency: from the start of an election until all nodes know the leader."
 TWO_LEADERS_HEAD = "two leaders in total, worst trial"
@@ -22,7 +23,7 @@ TERMS = {
     "election latency": LATENCY_TERM,
     "downtime": "Downtime: the time without a leader that a majority of {voters} follows{others}.",
     "failover": "Failover: from the fault until another node leads.",
-    "suspicions": "Suspicions: the failure detector's messages about the crash, without heartbeats.",
+    "suspicions": "Suspicions: the failure detector's messages, other than its heartbeats.",
     TWO_LEADERS_HEAD: "“–”: {unseen}.",
     "unfinished": "Unfinished: the trials without one stable leader that all live nodes follow.",
     "succeeded": "Succeeded: all nodes agreed on a stable leader, and there was no split brain.",
@@ -72,7 +73,7 @@ def list_suspicions(cells: Column) -> Entries:
     if not any(cell.omitted for cell in cells.values()):
         return {}
     return {
-        name: Entry(cell.format_value(cell.omitted) if cell.has_value else "—")
+        name: Entry(cell.format_value(cell.omitted) if cell.has_value else NO_VALUE)
         for name, cell in cells.items()
     }
 
@@ -107,7 +108,7 @@ def _format_value(cell: Cell) -> str:
     if _shows_failures(cell):
         return cell.failures
     if not cell.quantity:
-        return "—"
+        return NO_VALUE
     return cell.quantity if cell.measure.is_time else cell.text
 
 

@@ -7,9 +7,11 @@ from bench.report.data.conditions import Conditions, Stage
 from bench.report.data.measures import DOWNTIME, FAILOVER, MESSAGES, Measure
 from bench.report.data.results import Results, once
 from bench.report.table.condition_phrases import describe_conditions
+from bench.report.table.grids import Grid, make_grid
 from bench.report.table.growth import describe_growth
 from bench.report.table.outcomes import MEANINGS, Outcome
 from bench.report.table.sections import Section, list_sections, order_algorithms
+from bench.trial.format_names_and_units import capitalize_title
 from bench.trial.labels import list_needs
 
 
@@ -102,6 +104,21 @@ def default_sheet(sheets: Sequence[Sheet]) -> Sheet:
         return sum(ending.trials > 0 for ending in endings), sheet.n
 
     return max(sheets, key=extent)
+
+
+def make_growth_grid(sheets: Sequence[Sheet]) -> Grid | None:
+    """Tabulate how the messages grow under each pattern, or return None if that is never known."""
+    # The largest size stands for a pattern
+    largest = {it.conditions: (sheet, it) for sheet in sheets for it in sheet.scorecard}
+    ordered = sorted(largest.values(), key=lambda it: it[1].conditions.stage)
+    orders = {it.title: sheet.list_growth(it) for sheet, it in ordered}
+    orders = {title: own for title, own in orders.items() if own}
+    if not orders:
+        return None
+    sheet = sheets[0]
+    names = sheet.list_algorithms([section for _, section in largest.values()])
+    rows = [[sheet.label(it), *(own.get(it, "") for own in orders.values())] for it in names]
+    return make_grid(["", *map(capitalize_title, orders)], rows)
 
 
 @once

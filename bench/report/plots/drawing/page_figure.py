@@ -48,9 +48,10 @@ from bench.report.table.by_axis import AxisTable, Curve, Panel
 from bench.report.table.captions import (
     format_subtitle,
     format_title,
+    label_measure,
 )
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
-from bench.trial.format_names_and_units import capitalize_title
+from bench.trial.format_names_and_units import capitalize_title, name_some
 from bench.trial.network.topology import shorten
 
 # Two panels fill a page, and on a phone one still has letters of 10 px
@@ -64,6 +65,8 @@ CHARACTER = 0.083
 TITLE_CHARACTER = 0.076
 LINE_HEIGHT = 0.19
 ROW_HEIGHT = 0.3  # of a dot plot
+SMALL_PANEL: Size = (2.4, 2.45)  # two fit a phone, and four the page
+SMALL_MARGINS = Margins(left=0.77, below=0.5, right=0.08, above=0.5)  # for a title of two lines
 MAX_LINES = 8  # of a panel; more are split by topology
 MAX_PANELS = 24
 MARKS = {
@@ -114,8 +117,12 @@ def plot_table(  # noqa: PLR0913 (all but the table have defaults)
     label: Label = label_with_value,
     guides: ListGuides | None = None,
     max_panels: int | None = MAX_PANELS,
+    is_small: bool = False,
 ) -> ReportFigure:
-    """Draw the panels of a table, two in a row. Those of one measure share their scale."""
+    """Draw the panels of a table, two in a row. Those of one measure share their scale.
+
+    If they are `is_small`, four stand in a row, and each has one curve, whose label is its title.
+    """
     panels = [part for panel in table.panels for part in split_by_topology(table, panel)]
     drawings = [_prepare(table, panel, label, guides) for panel in panels[:max_panels]]
     notes = []
@@ -123,6 +130,8 @@ def plot_table(  # noqa: PLR0913 (all but the table have defaults)
         notes.append(f"Shown: {max_panels} of {len(panels)} panels; report --where selects others.")
     if any(panel.measure is IDLE_MESSAGES for panel in panels) and format_heartbeats(table.results):
         notes.append(f"{capitalize_title(format_heartbeats(table.results))}.")
+    if any(panel.measure is IDLE_MESSAGES for panel in panels):
+        notes += _name_unmeasured(table)
     if guides is None and _has_theorems(drawings):
         notes.append("A short bar marks the theorem's value.")
     # A file has no caption, so its subtitle explains any unusual marks
@@ -130,10 +139,19 @@ def plot_table(  # noqa: PLR0913 (all but the table have defaults)
     keys += {f"latency {it.omission}" for it in panels if it.measure is LATENCY and it.omission}
     subtitle = " · ".join([subtitle or format_subtitle(table), *keys])
     heading = Heading(title or format_title(table), subtitle)
-    figure = _draw(heading, drawings, Look(distinct_styles(table.names), is_on_page=True))
+    draw = _draw_small if is_small else _draw
+    figure = draw(heading, drawings, Look(distinct_styles(table.names), is_on_page=True))
     figure.notes = notes
     figure.panel_infos = [_describe_panel(table, drawing, title) for drawing in drawings]
     return figure
+
+
+def _name_unmeasured(table: AxisTable) -> Iterator[str]:
+    """Yield a sentence on the algorithms of the run that a table lacks, if there are any."""
+    run = table.results.whole.plotted
+    missing = [name for name in run.algorithms if name not in table.results.algorithms]
+    if missing:
+        yield f"Not measured for {name_some([run.variant(name).label for name in missing])}."
 
 
 def _describe_panel(table: AxisTable, drawing: Drawing, title: str) -> PanelInfo:
@@ -215,6 +233,35 @@ def _draw(heading: Heading, drawings: Sequence[Drawing], look: Look) -> ReportFi
             axes.set_title(title)
             label_line_ends(axes, ends, look.styles)
     assert isinstance(figure, ReportFigure)
+    return figure
+
+
+def _draw_small(heading: Heading, drawings: Sequence[Drawing], look: Look) -> ReportFigure:
+    extents = _list_shared_extents(drawings)
+    for values in extents.values():  # room for the labels of the guides
+        values.append(10 * max(filter(math.isfinite, values), default=0))
+    faults = [_name_fault(drawing.panel) for drawing in drawings]
+    room = int(SMALL_PANEL[0] / TITLE_CHARACTER)
+    titles = []
+    for panel, _, ends in drawings:
+        lines = (ends[-1].text, capitalize_title(_format_panel_title(panel)))
+        titles.append("\n".join(wrap_text(line, room) for line in lines))
+    more = LINE_HEIGHT * (max(title.count("\n") for title in titles) - 1)
+    size = (SMALL_PANEL[0], SMALL_PANEL[1] + more)
+    margins = SMALL_MARGINS._replace(above=SMALL_MARGINS.above + more)
+    with mpl.rc_context(enlarge_fonts() | _unless_changed(SMALL_MARKERS)):
+        figure, boxes = make_panel_figure(*heading, faults, size, 4, margins)
+        for axes, (panel, guides, _), title in zip(boxes, drawings, titles, strict=True):
+            axes.set_ylabel(f"{panel.statistic.name} {label_measure(panel.measure)}")
+            draw_panel(axes, panel, look, extents[panel.measure.name])
+            _draw_guides(axes, panel, guides, look)
+            axes.set_title(title)
+            # The curves rise, so this corner is free. The highest guide comes first
+            named = sorted((it for it in guides if it.label), key=lambda it: -it.values[-1])
+            corner: Any = {"transform": axes.transAxes, "va": "top", "color": GREY}
+            axes.text(0.02, 1, "\n".join(it.label for it in named), size="small", **corner)
+    assert isinstance(figure, ReportFigure)
+    figure.has_small_panels = True
     return figure
 
 

@@ -17,7 +17,7 @@ from bench.report.plots.drawing.layout import format_tick, set_ticks
 # Of the mean gap between values; if two are closer, a log scale may spread them better
 MIN_LINEAR_GAP = 0.5
 MAX_RATIO_BESIDE_ZERO = 1000
-MIN_LOG_RATIO = 5  # of the ends of a log scale, so that it has two ticks and magnifies no jitter
+MIN_LOG_RATIO = 10  # of the ends of a log scale, so that it has three ticks and magnifies no jitter
 # In fractions of an axis
 TICK_CHARACTER = 0.036
 MARGIN = 0.06
