@@ -41,6 +41,7 @@ from bench.report.table.grids import Grid, make_grid
 from bench.report.table.growth import GROWTH_NOTE
 from bench.report.table.overview import explain_graph, make_overview
 from bench.report.table.pattern_grids import list_pattern_grids
+from bench.report.table.patterns import format_open_headline
 from bench.report.table.warnings import list_warnings
 from bench.report.terminal_summary import summary_table
 from bench.trace.player import format_script_data
@@ -86,8 +87,8 @@ def _view_open_part(results: Results) -> dict[str, Any]:
     sweep = summarise_sweep(results, is_brief=True)
     # The tables of a sweep replace the overview, but do not show an older run
     overview = None if sweep.is_complete and results.before is None else make_overview(book)
-    headline = overview.headline if overview else sweep.headline
-    if overview:  # which has the same numbers; a fold has the sweep's tables
+    headline = format_open_headline(overview) if overview else sweep.headline
+    if overview:  # which has the same numbers
         sweep = AxisSummary()
     tables = [overview.grid] if overview and overview.groups else []
     findings = list_findings(book)
@@ -108,7 +109,8 @@ def _view_open_part(results: Results) -> dict[str, Any]:
         # Their figure has no room for the values of an older run
         "compared_patterns": list_pattern_grids(overview) if overview and book.before else [],
         "cut_charts": list_cut_charts(results.cuts),
-        "folds_cuts": bool(overview and overview.is_digest),  # only their commands
+        # The heading and the opening lines describe the other trials
+        "folds_cuts": len(results.cuts.trials) < len(results.trials),
         "cut_notes": list_cut_notes(results.cuts),
     }
 
@@ -184,8 +186,7 @@ def build_report(
         context["figures"] = group_by_place(wait())
     if every:
         _write_race(folder, context["matrices"])
-    drawn = (folder / "figures").glob("*.[ps][nv]g")
-    context["files"] = sorted(file.name for file in drawn)
+    context["files"] = sorted(file.name for file in (folder / "figures").glob("*.svg"))
 
     page = folder / "report.html"
     replace_file(page, render_page(context).encode())
