@@ -19,18 +19,21 @@ from bench.report.data.points import (
 )
 from bench.run_options import name_flag
 from bench.runs.parse_options import parse_assignments, parse_names, split_words
+from bench.runs.plan.median_trials import Times
 from bench.runs.settings import print_notes
 from bench.runs.single_trial import read_trace, repeat_with_log
 from bench.runs.start_or_resume import describe_source_changes
 from bench.runs.storage.reader import read_manifest, read_rows, stored_events
+from bench.runs.stored_settings import list_untrusted
 from bench.runs.stored_trials import describe_corrections
 from bench.trace.print_or_export import show
-from bench.trial.algorithm_names import canonical_name
+from bench.trial.algorithm_names import canonical_name, canonical_names
 from bench.trial.events import Log
 from bench.trial.faults.parser import format_joined, parse_faults
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import algorithm_label, format_time
 from bench.trial.parameter_units import normalize_value
+from bench.trial.resolve import is_users_code
 
 MAX_LISTED = 8  # values or points in a refusal
 
@@ -43,11 +46,11 @@ def trace_point(folder: Path, options: Mapping[str, Any], out: Path | None) -> N
     if median in stored:
         log = read_trace(folder, median, out)
     else:
-        log = _repeat(folder, median, options.get("algorithms", ""))
+        log = _repeat(folder, median, point.flags["algorithms"], options.get("algorithms", ""))
     show(log, out)
 
     def describe(trial: int) -> str:
-        time = point.times.get(trial, math.inf)
+        time = point.times.get(trial, Times(math.inf)).plotted
         result = f"{point.measure.name.lower()} {format_time(time)}"
         return f"trial {trial} ({result if math.isfinite(time) else 'no leader'})"
 
@@ -62,12 +65,19 @@ def trace_point(folder: Path, options: Mapping[str, Any], out: Path | None) -> N
     print_notes(notes)
 
 
-def _repeat(folder: Path, trial: int, named: str) -> Log:
-    """Repeat a trial, and warn if today's code is not that of the run."""
+def _repeat(folder: Path, trial: int, algorithm: str, named: str) -> Log:
+    """Repeat a trial of an algorithm, and warn if today's code is not that of the run."""
+    manifest = read_manifest(folder)
+    if manifest.settings and (untrusted := list_untrusted(manifest.settings, named)):
+        own = filter(is_users_code, manifest.settings.names)
+        write = format_arguments("-a", ",".join(dict.fromkeys([algorithm, *own])))
+        raise BadInputError(
+            f"repeating trial {trial} loads {untrusted[0]!r}, which is not part of the suite; "
+            f"if you trust it, write {write}"
+        )
     row, _, log = repeat_with_log(folder, trial, named)
     if log is None:
         raise BadInputError(f"trial {trial} has too many events for a trace; choose fewer nodes")
-    manifest = read_manifest(folder)
     stored = [it for it in read_rows(folder) if it.trial == trial]
     print_notes(describe_source_changes(manifest, row.algorithm))
     print_notes(describe_corrections(manifest, stored))
@@ -146,9 +156,14 @@ def _is_same(name: str, typed: str, stored: str) -> bool:
     if normalize_value(typed) == normalize_value(stored):
         return True
     if name == "algorithms":
-        # A user's file is loaded only if it is typed, and only to learn the name of its class
+        # Further names only say which of the user's code may be loaded
+        first, *_ = split_words(typed) or [""]
+        if first == stored:
+            return True
         with suppress(BadInputError):
-            return [*map(canonical_name, parse_names(typed))] == [canonical_name(stored)]
+            return canonical_names(parse_names(first)) == {
+                canonical_name(stored)
+            }
     if name == "faults":
         with reading("--faults"):
             keys = [read_fault(format_joined(plan)).key for plan in parse_faults(typed)]

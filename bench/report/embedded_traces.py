@@ -8,8 +8,10 @@ from base64 import b64encode
 from bisect import bisect_left
 from collections.abc import Collection
 
+import pandas as pd
+
 from bench.report.data.results import Results
-from bench.runs.storage.reader import read_events, stored_events
+from bench.report.table.explained import read_log, select_cells, select_median_trials
 from bench.trace.player import format_player
 
 MAX_EMBEDDED_CHARS = 600_000  # characters of the report that traces may take
@@ -17,25 +19,30 @@ MAX_EMBEDDED_CHARS = 600_000  # characters of the report that traces may take
 EmbeddedTraces = dict[str, dict[str, tuple[int, str]]]
 
 
+def list_played(book: Results) -> pd.DataFrame:
+    """Return the fault, algorithm, n and number of the trials whose critical paths the page shows.
+
+    Under conditions without such a path, the median trials are chosen in the same way.
+    """
+    cells = select_cells(book, book.plotted.list_conditions(), needs_events=True)
+    trials = select_median_trials(cells).trials
+    order = [conditions.name for conditions in cells.list_conditions()]
+    trials = trials.sort_values("fault", key=lambda names: names.map(order.index), kind="stable")
+    return trials[["fault", "algorithm", "n", "trial"]]
+
+
 def pack_traces(
     results: Results, faults: Collection[str] | None = None
 ) -> tuple[str, str, EmbeddedTraces]:
-    """Pack a player for the first stored trial of each algorithm and fault that fits.
+    """Pack a player for a stored trial of each algorithm and fault that fits.
 
     Only `faults` are packed, if they are given. The players differ only in their data. Return their
     common prefix, their common suffix, and the part between for each one. All are compressed.
     """
-    trials = results.trials
-    has_events = trials["trial"].isin(stored_events(results.folder))
-    if faults is not None:
-        has_events &= trials["fault"].isin(faults)
-    kept = trials[has_events].sort_values("trial")
-    kept = kept.drop_duplicates(["fault", "algorithm"])
-    columns = kept[["fault", "algorithm", "n", "trial"]]
     players = {}
-    for fault, name, n, trial in columns.itertuples(index=False):
-        log = read_events(results.folder, trial)
-        players[fault, name, n] = format_player(log)
+    for fault, name, n, trial in list_played(results).itertuples(index=False):
+        if faults is None or fault in faults:
+            players[fault, name, n] = format_player(read_log(results, trial))
     begin = _common_prefix(list(players.values()))
     rests = [player[len(begin) :] for player in players.values()]
     end = _common_suffix(rests)

@@ -5,9 +5,10 @@ from typing import Any
 
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.plural import pluralize
-from bench._support.shell_commands import format_invocation
+from bench._support.shell_commands import format_command, format_invocation
 from bench.report.all_cells import tabulate_everything
 from bench.report.data.load import load_results
+from bench.report.data.points import list_points, name_point
 from bench.report.data.results import Results
 from bench.report.data.winners import list_measures
 from bench.report.diff.paired_cells import overlay_runs
@@ -20,6 +21,7 @@ from bench.report.narrative.run_metadata import (
     list_left_out,
     list_meanings,
     list_reasons,
+    shorten_run_path,
 )
 from bench.report.page_folds import collect_folded_tables
 from bench.report.page_rendering import render_page
@@ -36,6 +38,7 @@ from bench.report.table.caveats import suggest_profile
 from bench.report.table.cluster_projection import describe_projections, list_projection_tables
 from bench.report.table.cut_chart import list_cut_charts, list_cut_notes
 from bench.report.table.entries import explain_outcomes
+from bench.report.table.explained import list_explained, select_cells
 from bench.report.table.findings import list_findings
 from bench.report.table.grids import Grid, make_grid
 from bench.report.table.growth import GROWTH_NOTE
@@ -53,13 +56,25 @@ __all__ = ["build_report", "list_figures", "summary_table"]
 def _view_traces(book: Results) -> dict[str, Any]:
     """Return the packed players, and the faults and algorithms that have one."""
     measured = book.plotted
-    begin, end, plays = pack_traces(measured)
+    begin, end, plays = pack_traces(book)
     names = dict.fromkeys(name for players in plays.values() for name in players)
     return {
         "faults": {fault: measured.conditions(fault).title for fault in plays},
         "algorithms": {name: book.variant(name).label for name in names},
         "data": format_script_data({"begin": begin, "end": end, "between": plays}),
     }
+
+
+def _suggest_trace(results: Results) -> str:
+    """Return the command that shows the last of the explained trials, or an empty string."""
+    book = results.textbook
+    cells = select_cells(book, list_explained(book, False)[-1:], needs_events=False)
+    if cells.valid.empty:
+        return ""
+    trial = cells.valid["trial"].iloc[0]
+    points = list_points(results)
+    (point,) = (it for it in points if trial in it.trials["trial"].to_numpy())
+    return format_command("trace", shorten_run_path(results.folder), *name_point(point, points))
 
 
 def _describe_run(results: Results) -> str:
@@ -136,6 +151,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "measures": list_measures(results),
         "growth_note": GROWTH_NOTE,
         "traces": _view_traces(book),
+        "trace_command": _suggest_trace(results),
         "matrices": matrices,
         "run_styles": format_run_styles(matrices),
         "most_watched": MAX_WATCHED,

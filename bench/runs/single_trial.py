@@ -28,6 +28,7 @@ from bench.runs.stored_settings import settings_of
 from bench.trial.events import Log
 from bench.trial.failure_detector import split_detectors
 from bench.trial.faults.spec import read_fault
+from bench.trial.labels import MAJORITY
 from bench.trial.network.latency import forget_measurements
 from bench.trial.row import Row, Trial
 from bench.trial.scenario import Scenario
@@ -87,13 +88,16 @@ def read_trace(folder: Path, trial: int, out: Path | None) -> Log:
     """Read the events of a stored trial. If they were not kept, the error says what repeats it."""
     manifest = read_manifest(folder)  # refuses a directory that is not a run
     try:
-        return read_events(folder, trial)
+        log = read_events(folder, trial)
     except BadInputError as error:
         traceable = {row.trial for row in read_rows(folder) if get_engine(row.engine).recorded}
         if trial not in traceable.difference(stored_events(folder)):
             raise
         command = format_trace_command(folder, manifest, trial, out or "trial.html")
         raise BadInputError(f"{error}; this repeats it: {command}") from None
+    if log.by_majority is None and MAJORITY in manifest.needs.get(log.scenario.algorithm, ()):
+        log.by_majority = True
+    return log
 
 
 def choose_cell(profile: Mapping[str, Any]) -> dict[str, Any]:
@@ -128,7 +132,7 @@ def single_trial_settings(options: Mapping[str, Any], profile: str = "") -> Sett
 
 
 def make_single_settings(options: Mapping[str, Any], profile: str, number: int) -> Settings:
-    """Return the settings of one trial in the grid `number` of a profile; 0 is the one at its top."""
+    """Return the settings of one trial in the grid `number` of a profile; 0 is its top."""
     forget_measurements()
     options = register_objects(options)
     stored = select_grid(read_profile(profile), number) if profile else {}

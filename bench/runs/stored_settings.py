@@ -46,13 +46,7 @@ def settings_of(manifest: Manifest, named: str) -> Settings:
     if settings is None:
         raise BadInputError("the run's manifest.json does not say what was run")
     use_measurements(manifest.measurements)
-    trusted = canonical_names(read_algorithms(named))
-    foreign = [
-        name
-        for name in settings.names
-        if is_users_code(name) and canonical_name(name) not in trusted
-    ]
-    if foreign:
+    if foreign := list_untrusted(settings, named):
         add = format_arguments(*settings.algorithm_arguments)
         raise BadInputError(
             f"the run uses {foreign[0]!r}, which is not part of the suite; "
@@ -68,6 +62,13 @@ def settings_of(manifest: Manifest, named: str) -> Settings:
             f"the run's manifest.json contains impossible settings: {error}"
         ) from None
     return settings
+
+
+def list_untrusted(settings: Settings, named: str) -> list[str]:
+    """List the user's algorithms in stored settings that the command line has not `named`."""
+    trusted = canonical_names(read_algorithms(named))
+    own = filter(is_users_code, settings.names)
+    return [name for name in own if canonical_name(name) not in trusted]
 
 
 def options_of(settings: Settings) -> dict[str, Any]:

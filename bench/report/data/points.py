@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import repeat
 from typing import NamedTuple
 
 import pandas as pd
@@ -9,7 +10,7 @@ import pandas as pd
 from bench.report.data.measures import DOWNTIME, FAILOVER, LATENCY, Measure
 from bench.report.data.results import Results, once
 from bench.run_options import CONDITION_OPTIONS, RUN_OPTIONS, name_flag
-from bench.runs.plan.median_trials import find_nearest_to_median
+from bench.runs.plan.median_trials import Times, find_nearest_to_median
 from bench.trial.parameter_units import split_parameters
 from bench.trial.row import OPTION_COLUMNS
 
@@ -32,11 +33,13 @@ class Point(NamedTuple):
     measure: Measure  # the time that its plots show
 
     @property
-    def times(self) -> dict[int, float]:
-        """Return the time (s) of each trial that the median includes, by its number."""
+    def times(self) -> dict[int, Times]:
+        """Return the times of each trial that the median includes, by its number."""
         counted = self.trials if self.measure is DOWNTIME else self.trials[self.trials["finished"]]
-        times = counted.set_index("trial")[self.measure.column].dropna()
-        return {int(str(trial)): float(time) for trial, time in times.items()}
+        counted = counted.dropna(subset=self.measure.column)
+        lead_ins = counted["detect_s"].fillna(0) if self.measure is LATENCY else repeat(0.0)
+        times = map(Times, counted[self.measure.column], lead_ins)
+        return dict(zip(counted["trial"], times, strict=True))
 
     def choose_median(self, stored: Collection[int]) -> int:
         """Return the trial nearest to the median; of two as near, one whose events are stored."""
@@ -50,7 +53,9 @@ class Point(NamedTuple):
         """Return the trial nearest to the median among those whose events are stored, if any."""
         times = self.times
         possible = [trial for trial in sorted(times) if trial in stored]
-        return find_nearest_to_median(times, possible) if possible else None
+        if possible:
+            return find_nearest_to_median(times, possible)
+        return min(set(self.trials["trial"]).intersection(stored), default=None)
 
     def choose_slowest(self) -> int:
         """Return the trial with the longest time. One that elected no leader is the slowest."""
@@ -62,7 +67,7 @@ class Point(NamedTuple):
 
 @once
 def list_points(run: Results) -> list[Point]:
-    """List the points of a whole run's algorithms. Those of `cut:every` are single trials."""
+    """List the points of the algorithms. Only those of a whole run have flags that can be typed."""
     trials = run.valid[~run.valid["real"]]
     points = []
     for _, own in trials.groupby(["algorithm", "parameters", "n", "fault"], sort=False):

@@ -1,85 +1,13 @@
-"""Plot the details of elections: their kinds of messages, and their hops on slow links."""
+"""Plot the hops of elections on slow links, and the failure patterns by size."""
 
-from typing import Any
-
-import pandas as pd
 from matplotlib.figure import Figure
-from matplotlib.patches import Patch
 
 from bench._support.stats import fit_line
-from bench.report.data.figure_subsets import (
-    count_messages_by_kind,
-    find_largest_size,
-)
-from bench.report.data.grouping import pick
-from bench.report.data.measures import LATENCY, MESSAGES
+from bench.report.data.measures import LATENCY
 from bench.report.data.results import Results
-from bench.report.plots.drawing.bars import EDGE, Segment, draw_bars, make_bar_figure
-from bench.report.plots.drawing.layout import (
-    describe_conditions,
-)
 from bench.report.plots.drawing.page_figure import MAX_PANELS, plot_table, split_by_topology
-from bench.report.plots.drawing.style import (
-    algorithm_style,
-    tint,
-)
 from bench.report.table.by_axis import Curve, Panel, tabulate
 from bench.report.table.questions import list_size_rows
-from bench.trial.format_names_and_units import format_count
-
-# -- what an election consists of ----------------------------------------------------------------
-
-
-def plot_messages_by_kind(results: Results) -> Figure:
-    """Plot mean messages per trial by kind at the largest common n, a panel per fault.
-
-    The kinds are stacked, and announcements are hatched.
-    """
-    rim: Any = {"edgecolor": EDGE, "linewidth": 0.5}
-    handles = [
-        Patch(facecolor="#AAAAAA", label="to decide", **rim),
-        Patch(facecolor="#E5E5E5", label="to announce", hatch="////", **rim),
-    ]
-    what = f"means, {MESSAGES.omission}"
-    title = "Messages by kind"
-    figure, axes = make_bar_figure(results, title, describe_conditions(results, what), handles)
-    sent = results.kinds.merge(results.trials[["trial", "algorithm"]], on="trial")
-    order = {str(name): list(kinds.unique()) for name, kinds in sent.groupby("algorithm")["kind"]}
-    for axis, fault in zip(axes, results.ran, strict=True):
-        kinds = count_messages_by_kind(results, fault)
-        finished = _summarise_largest(results, fault)["finished"]
-        bars = {}
-        for name in results.algorithms:
-            parts = _list_kinds(name, kinds[kinds["algorithm"] == name], order.get(name, []))
-            if not parts and finished.get(name, 0) > 0:  # it elected without a message
-                parts = [Segment("", 0.0, "white", None)]
-            bars[name] = parts
-        draw_bars(axis, results, bars, format_count, "messages per election")
-    return figure
-
-
-def _summarise_largest(results: Results, fault: str) -> pd.DataFrame:
-    """Return the summary of a fault at the largest common n, by algorithm."""
-    summary = results.summary.reset_index()
-    return pick(summary, fault=fault, n=find_largest_size(results, fault)).set_index("algorithm")
-
-
-def _list_kinds(name: str, kinds: pd.DataFrame, order: list[str]) -> list[Segment]:
-    """Return a segment for each message kind of an algorithm.
-
-    They have its colour, ever lighter in the `order` of all its kinds; announcements are hatched.
-    """
-    colour = algorithm_style(name).colour
-    parts = []
-    columns = kinds[["kind", "class", "messages"]]
-    for kind, kind_class, messages in columns.itertuples(index=False):
-        if kind_class == "announcement":
-            parts.append(Segment(kind, messages, tint(colour, 0.25), "////"))
-        else:
-            strength = 0.6 ** order.index(kind)
-            parts.append(Segment(kind, messages, tint(colour, strength), None))
-    return parts
-
 
 # -- slow links ----------------------------------------------------------------------------------
 

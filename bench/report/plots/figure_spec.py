@@ -22,6 +22,7 @@ class Place(StrEnum):
 
     TOP = auto()  # above the table
     OPENING = auto()  # below it
+    CAUSES = auto()  # of the times and counts
     PATTERNS = auto()
     CUTS = auto()  # the page draws these bars itself, so that they wrap; in a fold unless alone
     FAULTS = auto()  # in a fold, like the next two
@@ -32,7 +33,7 @@ class Place(StrEnum):
 
     @property
     def is_open(self) -> bool:
-        return self in (Place.TOP, Place.OPENING, Place.PATTERNS, Place.CUTS)
+        return self in (Place.TOP, Place.OPENING, Place.CAUSES, Place.PATTERNS, Place.CUTS)
 
 
 class Kind(Enum):

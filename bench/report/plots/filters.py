@@ -5,18 +5,20 @@ import pandas as pd
 from bench.report.data import figure_subsets as subsets
 from bench.report.data.axes import find_axes
 from bench.report.data.conditions import Conditions, Stage, choose_plainest
-from bench.report.data.grouping import CELL_COLUMNS, mark_faults
+from bench.report.data.grouping import CELL_COLUMNS
 from bench.report.data.measures import DOWNTIME, FAILOVER
 from bench.report.data.results import Results, once
 from bench.report.data.statistic import P99
 from bench.report.data.winners import select_one_graph
 from bench.report.plots.figure_spec import Filter
 from bench.report.table.by_axis import Panel
+from bench.report.table.explained import list_explained, select_cells, select_median_trials
 from bench.report.table.overview import make_overview
 from bench.report.table.patterns import make_pattern_chart
 from bench.report.table.questions import MAX_SIZE_ROWS, list_size_rows
-from bench.runs.storage.reader import stored_events
+from bench.trial.fault_log import has_ending
 
+PLAIN_CRASHES = {"leader-crash", "crash"}
 SIDE_BY_SIDE = 2  # faults or sizes
 # What a simulated trial must share with a measured one to stand for it
 SAME_CONDITIONS = ["algorithm", "n", "fault_spec", "detector", "link_delay", "delta_s", "starts"]
@@ -105,23 +107,32 @@ def failovers(run: Results) -> Results:
     return _under(part, _choose_faults(part))
 
 
+def explained_times(run: Results) -> Results:
+    """Select the first election and the leader crash, where the run has events of them."""
+    return select_cells(run.textbook, list_explained(run.textbook, True), needs_events=True)
+
+
+def explained_counts(run: Results) -> Results:
+    return select_cells(run.textbook, list_explained(run.textbook, False), needs_events=False)
+
+
+def other_explained_times(run: Results) -> Results:
+    """Select each further fault once, under the first of its conditions."""
+    book = run.textbook
+    by_fault = {it.fault: it for it in reversed(book.plotted.list_conditions()) if not it.is_first}
+    for shown in list_explained(book, True):
+        by_fault.pop(shown.fault, None)
+    return select_cells(book, by_fault.values(), needs_events=True)
+
+
 def median_trials(run: Results) -> Results:
-    """Select a trial of each algorithm under two faults, at the size with the most stored faults.
-
-    Of the trials of a cell whose events are stored, it is the one nearest to the median downtime.
-    """
-    plotted = run.textbook.plotted
-    trials = plotted.valid
-    time = trials[DOWNTIME.column if plotted.has_downtime else FAILOVER.column].astype(float)
-    medians = time.groupby([trials[key] for key in CELL_COLUMNS]).transform("median")
-    distances = (time - medians).abs().mask(time == medians, 0.0)
-    stored = trials.assign(distance=distances)[trials["trial"].isin(stored_events(run.folder))]
-    nearest = stored.sort_values(["distance", "trial"]).drop_duplicates(CELL_COLUMNS)
-
-    is_faulty = mark_faults(nearest, lambda fault: bool(fault.node_faults))
-    n = (nearest[is_faulty] if is_faulty.any() else nearest)["n"].mode().min()
-    part = _keep(plotted, nearest[nearest["n"] == n])
-    return _under(part, _choose_faults(part) or [*map(part.conditions, part.faults[:1])])
+    """Select the stored median trial of each algorithm under two faults, eventful ones first."""
+    book = run.textbook
+    logged = select_cells(book, book.plotted.list_conditions(), needs_events=True)
+    eventful = _under(logged, _list_eventful(logged))
+    part = logged if eventful.trials.empty else eventful
+    chosen = _choose_faults(part) or part.list_conditions()[:1]
+    return select_median_trials(_under(part, chosen))
 
 
 def one_graph(run: Results) -> Results:
@@ -226,8 +237,8 @@ def has_all_algorithms(part: Results) -> bool:
     return len(part.algorithms) == len(part.whole.plotted.algorithms)
 
 
-def has_fault(part: Results) -> bool:
-    return not all(conditions.is_first for conditions in part.list_conditions())
+def has_eventful_fault(part: Results) -> bool:
+    return bool(_list_eventful(part))
 
 
 def lacks_downtime(part: Results) -> bool:
@@ -259,6 +270,13 @@ def times_of_all_initiators(panels: list[Panel]) -> list[Panel]:
 
 def _choose_scored(panels: list[Panel]) -> list[Panel]:
     return [panel for panel in panels if panel.sections[0].is_scored] or panels[:1]
+
+
+def _list_eventful(part: Results) -> list[Conditions]:
+    """List the faults besides plain crashes, of which the critical path says all."""
+    ended = set(part.trials.loc[part.trials["fault_log"].map(has_ending).astype(bool), "fault"])
+    faults = [it for it in part.list_conditions() if not it.is_first]
+    return [it for it in faults if it.name in ended or not set(it.spec.names) <= PLAIN_CRASHES]
 
 
 def _choose_faults(results: Results) -> list[Conditions]:

@@ -18,14 +18,15 @@ from bench.report.plots import filters
 from bench.report.plots.by_parameter import list_sweep_figures, plot_by_parameter
 from bench.report.plots.by_size import (
     plot_latency_by_delay,
-    plot_messages_by_kind,
     plot_patterns_by_size,
 )
 from bench.report.plots.by_ttl import plot_outage_by_ttl
+from bench.report.plots.critical_paths import plot_critical_paths, plot_other_critical_paths
 from bench.report.plots.every_cut import plot_every_cut
 from bench.report.plots.failure_patterns import PHONE_WIDTH, plot_failure_patterns
 from bench.report.plots.figure_spec import FigureFamily, FigureSpec, Kind, Place
 from bench.report.plots.filters import first_fault, having, largest
+from bench.report.plots.message_kinds import plot_messages_by_kind
 from bench.report.plots.projected import plot_beside_cluster, plot_projected_latency_by_n
 from bench.report.plots.theory import plot_bounds_by_n
 from bench.report.plots.timeline import plot_median_trials
@@ -138,6 +139,21 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         title="How much the downtime varies",
     ),
     FigureSpec(
+        "critical_paths",
+        filters.explained_times,
+        kind=plot_critical_paths,
+        place=Place.CAUSES,
+        caption="The critical path of the stored trial nearest to each median: the steps that "
+        "had to happen one after the other. A hop is one message on its link.",
+    ),
+    FigureSpec(
+        "messages_by_kind",
+        filters.explained_counts,
+        [MESSAGES],
+        kind=plot_messages_by_kind,
+        place=Place.CAUSES,
+    ),
+    FigureSpec(
         "failure_patterns",
         filters.all_if_any_fails,
         kind=plot_failure_patterns,
@@ -172,11 +188,17 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         title="Failover time",
     ),
     FigureSpec(
+        "critical_paths_by_pattern",
+        filters.other_explained_times,
+        kind=plot_other_critical_paths,
+        place=Place.FAULTS,
+    ),
+    FigureSpec(
         "leaders_by_time",
         filters.median_trials,
         kind=plot_median_trials,
         place=Place.FAULTS,
-        when=filters.has_fault,
+        when=filters.has_eventful_fault,
         caption="For each algorithm, the stored trial nearest to the median. "
         "▼: a fault begins or ends.",
     ),
@@ -296,7 +318,6 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         "algorithm",
         title="The phases of an election",
     ),
-    FigureSpec("messages_by_kind", filters.elections, [MESSAGES], kind=plot_messages_by_kind),
     FigureSpec(
         "projected_latency_by_n", filters.projected, [LATENCY], kind=plot_projected_latency_by_n
     ),

@@ -9,6 +9,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import islice
 from statistics import median
+from typing import NamedTuple
 
 from bench.runs.plan.trial_numbering import CellIndex, Schedule
 from bench.trial.events import MAX_EVENTS, Log, decode_events, encode_events
@@ -24,13 +25,20 @@ HELD_LOGS_TIMES_N_SQUARED = 32_000
 QUICK_COMPRESSION = 1
 
 
+class Times(NamedTuple):
+    """The times (s) of a trial that a report shows, and its critical path explains."""
+
+    plotted: float  # the downtime, or the latency of a first election
+    lead_in: float = 0.0  # the detection before a first election
+
+
 class MedianTrials:
     """The times of one cell for each algorithm and fault."""
 
     def __init__(self, planned: Schedule, is_repeatable: bool) -> None:
         self.planned = planned
         self.is_repeatable = is_repeatable
-        self.times = {cell: dict[int, float]() for cell in choose_cells(planned)}
+        self.times = {cell: dict[int, Times]() for cell in choose_cells(planned)}
         self.storable = set[int]()
         self.encoded_logs = dict[int, bytes]()
         self.held = set[int]()  # the trials whose events are needed as they run
@@ -45,10 +53,10 @@ class MedianTrials:
         times = self.times.get(self.planned.cell_of(row.trial))
         if times is None or not isinstance(row, Trial) or row.invalid_reason:
             return
-        time = get_explained_time(row)
-        if time is None:
+        own = get_times(row)
+        if own is None:
             return
-        times[row.trial] = time
+        times[row.trial] = own
         if log is not None and row.trial in self.held:
             self.encoded_logs[row.trial] = encode_events(log, QUICK_COMPRESSION)
             self.storable.add(row.trial)
@@ -66,19 +74,21 @@ class MedianTrials:
         return None if encoded is None else decode_events(encoded)
 
 
-def get_explained_time(row: Trial) -> float | None:
-    """Return the time (s) that a report plots: the downtime, or a first election's latency."""
-    if read_fault(row.fault).node_faults:
-        return row.downtime_s if row.serves_at_end or row.downtime_s is None else math.inf
-    if row.elect_s is None or row.agree_s is None:
+def get_times(row: Trial) -> Times | None:
+    """Return the times of a trial, or None if it has none that a median includes."""
+    if not read_fault(row.fault).node_faults:
+        if row.elect_s is None or row.agree_s is None:
+            return None
+        return Times(row.elect_s + row.agree_s, row.detect_s or 0.0)
+    if row.downtime_s is None:
         return None
-    return row.elect_s + row.agree_s
+    return Times(row.downtime_s if row.serves_at_end else math.inf)
 
 
-def find_nearest_to_median(times: Mapping[int, float], possible: Sequence[int]) -> int:
-    """Return the first of some trials whose time is nearest to the median of all `times` (s)."""
-    middle = median(times.values())
-    return min(possible, key=lambda trial: measure_distance(times[trial], middle))
+def find_nearest_to_median(times: Mapping[int, Times], possible: Sequence[int]) -> int:
+    """Return the first of some trials whose times are nearest to the medians of all trials."""
+    medians = [median(column) for column in zip(*times.values(), strict=True)]
+    return min(possible, key=lambda trial: sum(map(measure_distance, times[trial], medians)))
 
 
 def measure_distance(time: float, other: float) -> float:

@@ -11,9 +11,8 @@ import sys
 from pathlib import Path
 
 from bench.report.data.load import load_results
+from bench.report.embedded_traces import list_played
 from bench.report.html_report import build_report
-from bench.report.plots.filters import median_trials
-from bench.runs.storage.reader import stored_events
 from tests import ROOT
 
 REFERENCE = ROOT / "results" / "reference"
@@ -22,11 +21,8 @@ FIGURE_LINKS = re.compile(r'\s*Figures:(\s*<a href="figures/[^<]*</a>[,.])+')
 
 
 def list_shown_trials(run: Path) -> set[int]:
-    """Return the trials whose events the page can show, in a timeline or in the player."""
-    results = load_results(run)
-    logged = results.trials[results.trials["trial"].isin(stored_events(run))]
-    played = logged.groupby(["fault", "algorithm"])["trial"].min()
-    return {*played, *median_trials(results).trials["trial"]}
+    """Return the trials whose events the page can show, in a figure or in the player."""
+    return set(list_played(load_results(run).textbook)["trial"])
 
 
 def store(run: Path, target: Path) -> None:

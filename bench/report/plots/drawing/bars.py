@@ -1,99 +1,162 @@
-"""Draw panels with one stacked bar per algorithm, and its segments in words."""
+"""Draw panels with a stacked bar for each algorithm, below a line that names its blocks."""
 
-import textwrap
-from collections.abc import Callable, Iterable, Sequence
+import math
+from collections.abc import Sequence
+from functools import cache
 from typing import Any, NamedTuple
 
+import matplotlib as mpl
 from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
+from matplotlib.patches import Rectangle
+from matplotlib.transforms import offset_copy
 
-from bench.report.data.figure_subsets import find_largest_size
-from bench.report.data.results import Results
-from bench.report.plots.drawing.layout import make_figure
+from bench.report.plots.drawing.layout import Heading, make_panel_figure
+from bench.report.plots.drawing.page_figure import (
+    CHARACTER,
+    FONT_SIZE,
+    MARGINS,
+    PHONE_WIDTH,
+    enlarge_fonts,
+    fit_panels,
+    measure_labels,
+)
+from bench.report.plots.drawing.style import ON_OUTCOME
 from bench.trace.figure_style_and_save import GREY
 
-EDGE = "#333333"
+SIDE = 0.12  # inches, like the next four: the margin on the left of a panel
+LINE_HEIGHT = 0.18
+BAR_HEIGHT = 0.16
+ROW_GAP = 0.08
+LEGEND_ROW = 0.22
+LEGEND_COLUMNS = 4
+SPACE = 0.06  # inches
+NO_BREAK = "\xa0"
+WORD_FONT_SIZE = 9.6
+BOLD_WIDTH = 1.16  # of bold letters, relative to others
+MAX_LINES = 4  # of the words above a bar
 
 
-class Segment(NamedTuple):
-    """A part of a stacked bar."""
+class Block(NamedTuple):
+    """A piece of a bar."""
+
+    length: float
+    look: dict[str, Any]  # of its rectangle
+    tooltip: str
+    text: str = ""  # written inside, if it fits
+
+
+class Bar(NamedTuple):
+    """The row of an algorithm."""
 
     label: str
-    value: float
-    colour: Any
-    hatch: str | None
+    words: str  # a line may break at a space, but not at `NO_BREAK`
+    blocks: Sequence[Block] = ()
+    start: float = 0.0
+
+    @property
+    def end(self) -> float:
+        return self.start + sum(block.length for block in self.blocks)
+
+    @property
+    def indent(self) -> float:
+        """Return the inches that its label takes before the words."""
+        return BOLD_WIDTH * _measure_text(self.label) + CHARACTER
+
+    def wrap_words(self) -> list[str]:
+        """Return the lines of its words; the first follows the label."""
+        lines = [list[str]()]
+        taken = self.indent
+        for word in self.words.split(" "):
+            width = (_measure_text(word) + SPACE) * WORD_FONT_SIZE / FONT_SIZE
+            if taken + width > PHONE_WIDTH - SIDE:
+                lines.append([])
+                taken = 0
+            lines[-1].append(word.replace(NO_BREAK, " "))
+            taken += width
+        if len(lines) > MAX_LINES:
+            lines[MAX_LINES - 1 :] = [["…", *lines[-1][1:]]]
+        return [" ".join(line) for line in lines]
 
 
-def make_bar_figure(
-    results: Results,
-    title: str,
-    subtitle: str,
-    handles: Sequence[Artist],
-) -> tuple[Figure, list[Axes]]:
-    """Create a figure with a bar panel for each fault that has finished trials."""
-    faults = results.ran
-    size = (5.2, 0.85 + 0.56 * len(results.algorithms))
-    figure, axes = make_figure(title, subtitle, handles, len(faults), size)
-    for axis, fault in zip(axes, faults, strict=True):
-        axis.set_title(
-            f"{results.conditions(fault).label}, n = {find_largest_size(results, fault)}"
-        )
-    return figure, axes
+@cache
+def _measure_text(text: str) -> float:
+    """Return the width in inches of a text in the font of the labels."""
+    return measure_labels([text]) - MARGINS.right
 
 
-def draw_bars(
-    axis: Axes,
-    results: Results,
-    bars: dict[str, list[Segment]],
-    write: Callable[[float], str],
-    xlabel: str,
-) -> None:
-    """Draw a stacked bar for each algorithm; one without segments is labelled as empty.
+class BarPanel(NamedTuple):
+    """The bars under one fault."""
 
-    The total stands at the end of a bar, and its segments are listed below it.
-    """
-    widest = max(sum(part.value for part in parts) for parts in bars.values()) or 1.0
-    for y, parts in enumerate(bars.values()):
-        end = _draw_segments(axis, y, parts, write)
-        said = write(end) if parts else "no trial to show"
-        axis.text(end + 0.012 * widest, y, said, va="center", weight="bold")
-        words = _format_segments(parts, write)
-        axis.text(0.006 * widest, y + 0.26, words, va="top", size=7.5, color=GREY)
-    axis.set_yticks(range(len(bars)), [results.variant(name).label for name in bars])
-    axis.set(ylim=(len(bars) - 0.35, -0.45), xlim=(0, widest * 1.2), xlabel=xlabel)
-    axis.grid(visible=False)
-    axis.tick_params(axis="y", length=0)
-    axis.xaxis.set_major_formatter("{x:,g}")
+    title: str
+    unit: str  # the label of its axis
+    bars: Sequence[Bar]
+    legend: Sequence[Artist]
 
 
-def _draw_segments(
-    axis: Axes,
-    y: float,
-    parts: Iterable[Segment],
-    write: Callable[[float], str],
-) -> float:
-    """Draw the segments of a bar from left to right, and return where it ends."""
-    end = 0.0
-    for part in parts:
-        edge = 0.5 if part.value else 0
-        axis.barh(
-            y,
-            part.value,
-            left=end,
-            height=0.42,
-            color=part.colour,
-            hatch=part.hatch,
-            url=f"{part.label}: {write(part.value)}",
-            edgecolor=EDGE,
-            linewidth=edge,
-        )
-        end += part.value
-    return end
+def plot_bars(heading: Heading, panels: Sequence[BarPanel]) -> Figure:
+    """Draw the panels two in a row."""
+    height = max(sum(map(_measure_row, panel.bars)) for panel in panels)
+    legend_rows = max(math.ceil(len(panel.legend) / LEGEND_COLUMNS) for panel in panels)
+    margins = MARGINS._replace(left=SIDE, below=MARGINS.below + LEGEND_ROW * legend_rows)
+    size, margins, titles = fit_panels([panel.title for panel in panels], margins, height)
+    with mpl.rc_context(enlarge_fonts()):
+        figure, boxes = make_panel_figure(*heading, titles, size, 2, margins)
+        for axes, title, panel in zip(boxes, titles, panels, strict=True):
+            axes.set_title(title)
+            _draw_panel(axes, panel, height)
+    return figure
 
 
-def _format_segments(parts: Iterable[Segment], write: Callable[[float], str]) -> str:
-    """Format the segments of a bar, wrapping only between them."""
-    said = [f"{part.label} {write(part.value)}" for part in parts if part.value]
-    inseparable = [words.replace(" ", "\xa0") for words in said]
-    return textwrap.fill(" + ".join(inseparable), 66).replace("\xa0", " ")
+def _measure_row(bar: Bar) -> float:
+    """Return the inches of a bar with its words."""
+    return LINE_HEIGHT * len(bar.wrap_words()) + BAR_HEIGHT + ROW_GAP
+
+
+def _draw_panel(axes: Axes, panel: BarPanel, height: float) -> None:
+    """Draw the bars from the top down; the vertical axis has inches."""
+    left = min(0, *(bar.start for bar in panel.bars))
+    right = max(bar.end for bar in panel.bars) or 1.0
+    axes.set(xlim=(left, right), ylim=(height, 0), xlabel=panel.unit, yticks=[])
+    axes.locator_params(axis="x", nbins=7, steps=[1, 2, 5, 10])
+    axes.xaxis.set_major_formatter(lambda value, _: f"{value:,g}".replace("-", "−"))
+    axes.grid(visible=False)
+    axes.spines["left"].set_visible(False)
+    spare = (height - sum(map(_measure_row, panel.bars))) / len(panel.bars)
+    top = 0.0
+    for bar in panel.bars:
+        _draw_words(axes, bar, top)
+        top += _measure_row(bar)
+        _draw_blocks(axes, bar, top - ROW_GAP - BAR_HEIGHT)
+        top += spare
+    if panel.legend:  # below the panel, which a phone shows alone
+        below = offset_copy(axes.transAxes, axes.get_figure(root=True), y=-MARGINS.below)
+        place: Any = {"loc": "upper left", "bbox_to_anchor": (0, 0), "bbox_transform": below}
+        tight: Any = {"borderpad": 0, "borderaxespad": 0.2, "handlelength": 1.2, "columnspacing": 1}
+        axes.legend(handles=panel.legend, ncols=LEGEND_COLUMNS, frameon=False, **place, **tight)
+
+
+def _draw_words(axes: Axes, bar: Bar, top: float) -> None:
+    figure = axes.get_figure(root=True)
+    at_left = axes.get_yaxis_transform()
+    baseline = top + 0.72 * LINE_HEIGHT
+    axes.text(0, baseline, bar.label, weight="bold", transform=at_left)
+    for number, line in enumerate(bar.wrap_words()):
+        place = at_left if number else offset_copy(at_left, figure, x=bar.indent)
+        y = baseline + number * LINE_HEIGHT
+        axes.text(0, y, line, size=WORD_FONT_SIZE, color=GREY, transform=place)
+
+
+def _draw_blocks(axes: Axes, bar: Bar, top: float) -> None:
+    first, last = axes.get_xlim()
+    inches = axes.bbox.width / axes.figure.dpi / (last - first)  # of one unit
+    left = bar.start
+    for block in bar.blocks:
+        look = {"url": block.tooltip, **block.look}
+        axes.add_artist(Rectangle((left, top), block.length, BAR_HEIGHT, **look))
+        if block.text and block.length * inches > CHARACTER * len(block.text):
+            middle = (left + block.length / 2, top + BAR_HEIGHT / 2)
+            text: Any = {"ha": "center", "va": "center_baseline", "size": WORD_FONT_SIZE}
+            axes.text(*middle, block.text, color=ON_OUTCOME, **text)
+        left += block.length

@@ -1,0 +1,200 @@
+"""Draw where the time goes: the critical path of each algorithm's median trial, as a bar."""
+
+import math
+from collections.abc import Iterator, Sequence
+from itertools import chain, groupby
+from typing import Any
+
+from matplotlib.figure import Figure
+from matplotlib.patches import Patch
+
+from bench._support.plural import pluralize
+from bench.report.data.results import Results, once
+from bench.report.plots.drawing.bars import NO_BREAK, Bar, BarPanel, Block, plot_bars
+from bench.report.plots.drawing.layout import Heading, ReportFigure
+from bench.report.table.explained import (
+    list_explained,
+    order_rows,
+    read_log,
+    select_cells,
+    select_median_trials,
+)
+from bench.report.table.sections import Section, list_sections
+from bench.trace.causes import SUMMED_KINDS, Group, group_parts, sum_parts
+from bench.trial.critical_path import CriticalPath, Part, PartKind, find_critical_path
+from bench.trial.format_names_and_units import (
+    ENGINE_LABELS,
+    format_ms,
+    format_time,
+    format_whole_ms,
+    join_names,
+)
+
+COLOURS = {
+    PartKind.DETECTION: "#C9CEDA",
+    PartKind.TIMER: "#F3D08A",
+    PartKind.LINK: "#8FC4E6",
+    PartKind.DISK: "#8FD3B0",
+    PartKind.CPU: "#B5651D",
+    PartKind.NODE: "#F0A8BE",
+    PartKind.FAULT: "#6F7F95",
+}
+MAX_SINGLE_HOPS = 12  # more in a row are one block, with their number
+MIN_SHOWN_FRACTION = 0.02  # of its path, below which a sum such as the CPU time is not named
+MAX_PANELS = 6
+FIRST_SCHEMA_WITH_WAITS = 10
+SAME_TIME = 0.05  # paths with the same steps are alike if their times differ by less
+
+Paths = dict[str, CriticalPath]  # by algorithm
+
+
+def plot_critical_paths(cells: Results) -> Figure:
+    """Plot the parts of the time (ms) of each algorithm, with a panel for each fault."""
+    return _plot_sections(cells, list_sections(cells), "Where the time goes")
+
+
+def plot_other_critical_paths(cells: Results) -> Figure:
+    """Plot them under further faults. One that only repeats the open page is named instead."""
+    book = cells.whole
+    usual = select_cells(book, list_explained(book, True)[-1:], needs_events=True)
+    (reference,) = list_sections(usual)
+    sections = []
+    alike = []
+    harmless = []
+    for section in list_sections(cells):
+        paths = _read_paths(cells, section.conditions.name)
+        if not any(path.outages or path.why_unknown for path in paths.values()):
+            harmless.append(section.title)
+        elif _are_alike(paths, _read_paths(usual, reference.conditions.name)):
+            alike.append(section.title)
+        else:
+            sections.append(section)
+    title = "Where the time goes under the other faults"
+    figure = _plot_sections(cells, sections[:MAX_PANELS] or list_sections(cells)[:1], title)
+    if alike:
+        figure.notes.append(f"The same steps as under {reference.title}: {'; '.join(alike)}.")
+    if harmless:
+        figure.notes.append(f"No downtime in the median trials: {'; '.join(harmless)}.")
+    if len(sections) > MAX_PANELS:
+        figure.notes.append(
+            f"Shown: {MAX_PANELS} of {len(sections)} faults; trace shows others."
+        )
+    return figure
+
+
+@once
+def _read_paths(cells: Results, fault: str) -> Paths:
+    trials = select_median_trials(cells).trials
+    own = trials.loc[trials["fault"] == fault, ["algorithm", "trial"]].itertuples(index=False)
+    return {name: find_critical_path(read_log(cells, trial)) for name, trial in own}
+
+
+def _are_alike(paths: Paths, others: Paths) -> bool:
+    def name_steps(path: CriticalPath) -> list[str]:
+        return [group.name for outage in _list_visible(path) for group in _list_named(outage)]
+
+    return paths.keys() == others.keys() and all(
+        name_steps(path) == name_steps(others[name])
+        and math.isclose(path.seconds, others[name].seconds, rel_tol=SAME_TIME)
+        for name, path in paths.items()
+    )
+
+
+def _plot_sections(cells: Results, sections: Sequence[Section], title: str) -> ReportFigure:
+    engines = join_names(ENGINE_LABELS[engine] for engine in cells.trials["engine"].unique())
+    subtitle = f"The critical path of the stored trial nearest to the median, {engines}"
+    figure = plot_bars(Heading(title, subtitle), [_make_panel(cells, it) for it in sections])
+    assert isinstance(figure, ReportFigure)
+    paths = [path for it in sections for path in _read_paths(cells, it.conditions.name).values()]
+    if any(path.lead_in for path in paths):
+        figure.notes.append("Left of zero: a first timeout, which the election latency leaves out.")
+    if (cells.trials["schema"] < FIRST_SCHEMA_WITH_WAITS).any():
+        figure.notes.append("In this older run, a hop includes writes and the wait for its node.")
+    return figure
+
+
+def _make_panel(cells: Results, section: Section) -> BarPanel:
+    paths = _read_paths(cells, section.conditions.name)
+    bars = []
+    kinds = set[PartKind]()
+    for name in order_rows(cells, section):
+        label = cells.variant(name).label
+        path = paths.get(name)
+        if path is None:
+            bars.append(Bar(label, "no events were stored"))
+            continue
+        blocks = [block for outage in path.outages for block in _list_blocks(outage)]
+        bars.append(Bar(label, describe_path(path), blocks, -path.lead_in / 1e6))
+        kinds.update(part.kind for group in _list_named(path.parts) for part in group.parts)
+    legend = [Patch(color=COLOURS[it], label=it.value) for it in COLOURS if it in kinds]
+    unit = "election latency (ms)" if section.conditions.is_first else "downtime (ms)"
+    return BarPanel(f"{section.title}, {pluralize(section.n, 'node')}", unit, bars, legend)
+
+
+def _list_blocks(outage: Sequence[Part]) -> Iterator[Block]:
+    """Yield a block for each part, but for a long run of hops only one for each kind of part."""
+    # An outage without an end lasts as long as the trial was watched, which is no result
+    parts = [part for part in outage if part.kind is not PartKind.NO_LEADER]
+    for _, group in groupby(parts, lambda part: part.kind in (PartKind.LINK, *SUMMED_KINDS)):
+        run = list(group)
+        hops = [part for part in run if part.kind is PartKind.LINK]
+        if len(hops) <= MAX_SINGLE_HOPS:
+            yield from (_make_block(Group(part.name, [part])) for part in run)
+            continue
+        names = ", ".join(dict.fromkeys(part.name for part in hops))
+        yield _make_block(Group(names, hops))._replace(text=pluralize(len(hops), "hop"))
+        yield from map(_make_block, sum_parts(run))
+
+
+def _make_block(group: Group) -> Block:
+    kind = group.parts[0].kind
+    look: dict[str, Any] = {"facecolor": COLOURS[kind], "edgecolor": "white", "linewidth": 1}
+    if kind in SUMMED_KINDS:  # a rim would hide the slivers, and the gap between two hops
+        look |= {"linewidth": 0, "zorder": 0.9}
+    tooltip = f"{group.kinds}, {group.name}: {format_time(group.seconds)}"
+    return Block(1e3 * group.seconds, look, tooltip)
+
+
+def _list_visible(path: CriticalPath) -> list[list[Part]]:
+    """List the outages that are long enough to be seen beside the others that ended."""
+    ended = sum(part.seconds for part in path.parts if part.kind is not PartKind.NO_LEADER)
+    least = MIN_SHOWN_FRACTION * ended
+    visible = [it for it in path.outages if sum(part.seconds for part in it) >= least]
+    return visible or path.outages
+
+
+def _list_named(parts: Sequence[Part]) -> list[Group]:
+    """Return the groups of a path, and those of its sums that are large enough to be seen."""
+    least = MIN_SHOWN_FRACTION * sum(part.seconds for part in parts)
+    return [*group_parts(parts), *(it for it in sum_parts(parts) if it.seconds >= least)]
+
+
+def describe_path(path: CriticalPath) -> str:
+    """Name the parts in order, as in `failure detector 245 ms → Coordinator 20 ms`."""
+    if path.why_unknown:
+        return f"unknown: {path.why_unknown}"
+    return "; then ".join(map(_describe_outage, _list_visible(path))) or "no downtime"
+
+
+def _describe_outage(parts: Sequence[Part]) -> str:
+    if parts and parts[0].kind is PartKind.NO_LEADER:
+        return "no leader until the trial ended"
+    steps = []
+    sums = []
+    for is_single_hop, alike in groupby(_list_named(parts), lambda it: it.kinds == "1 hop"):
+        groups = list(alike)
+        if is_single_hop:
+            hops = list(chain.from_iterable(group.parts for group in groups))
+            groups = [Group(", ".join(group.name for group in groups), hops)]
+        for group in groups:
+            time = _format_part_time(group.seconds)
+            if group.parts[0].kind in SUMMED_KINDS:
+                sums.append(f"{group.parts[0].kind.value}{NO_BREAK}{time}")
+            else:
+                steps.append(f"{group.name.replace(' ×', f'{NO_BREAK}×')}{NO_BREAK}{time}")
+    return ", and ".join(filter(None, [" → ".join(steps), ", ".join(sums)]))
+
+
+def _format_part_time(seconds: float) -> str:
+    number = format_whole_ms(seconds) if seconds >= 0.0095 else format_ms(seconds)
+    return f"({number}{NO_BREAK}ms)"

@@ -1,0 +1,66 @@
+"""Draw which messages are sent: the mean count of each kind, as a bar for each algorithm."""
+
+from typing import Any
+
+import pandas as pd
+from matplotlib.figure import Figure
+from matplotlib.patches import Patch
+
+from bench._support.plural import pluralize
+from bench.report.data.figure_subsets import count_messages_by_kind
+from bench.report.data.measures import MESSAGES
+from bench.report.data.results import Results
+from bench.report.plots.drawing.bars import NO_BREAK, Bar, BarPanel, Block, plot_bars
+from bench.report.plots.drawing.layout import Heading, describe_conditions
+from bench.report.table.cells import Cell
+from bench.report.table.explained import order_rows
+from bench.report.table.sections import Section, list_sections
+
+RIM: dict[str, Any] = {"edgecolor": "white", "linewidth": 1}
+# Not by algorithm, so that one legend explains all bars
+COLOURS = {"election": "#4F93C4", "announcement": "#E0A23C"}
+MEANINGS = {"election": "to decide", "announcement": "to announce"}
+
+
+def plot_messages_by_kind(cells: Results) -> Figure:
+    """Plot the mean messages of an election by kind, with a panel for each fault."""
+    panels = [_make_panel(cells, section) for section in list_sections(cells)]
+    subtitle = describe_conditions(cells, "means")
+    return plot_bars(Heading("Which messages are sent", subtitle), panels)
+
+
+def _make_panel(cells: Results, section: Section) -> BarPanel:
+    name = section.conditions.name
+    column = section.show(MESSAGES)
+    kinds = pd.DataFrame(columns=["algorithm", "kind", "class", "messages"])
+    if name in cells.ran:
+        kinds = count_messages_by_kind(cells, name)
+    kinds = kinds[kinds["messages"] > 0]
+    names_suspicions = any(cell.omitted for cell in column.values())
+    bars = []
+    for algorithm in order_rows(cells, section):
+        cell = column[algorithm]
+        bar = _make_bar(
+            cells.variant(algorithm).label, cell, kinds[kinds["algorithm"] == algorithm]
+        )
+        if names_suspicions and cell.has_value:
+            count = cell.format_value(cell.omitted) if cell.omitted else "no"
+            bar = bar._replace(words=f"{bar.words}, and {count}{NO_BREAK}suspicions")
+        bars.append(bar)
+    classes = set(kinds["class"])
+    legend = [Patch(color=COLOURS[it], label=MEANINGS[it]) for it in COLOURS if it in classes]
+    title = f"{section.title}, {pluralize(section.n, 'node')}"
+    return BarPanel(title, "mean messages", bars, legend)
+
+
+def _make_bar(label: str, cell: Cell, kinds: pd.DataFrame) -> Bar:
+    """Return a bar whose words begin with the mean of the overview: `32 = 16 Election + ...`."""
+    if not cell.has_value:
+        return Bar(label, "too few trials elected a leader")
+    blocks = []
+    counts = []
+    for kind, kind_class, mean in kinds[["kind", "class", "messages"]].itertuples(index=False):
+        counts.append(f"{cell.format_value(mean)}{NO_BREAK}{kind}")
+        blocks.append(Block(mean, {"facecolor": COLOURS[kind_class], **RIM}, counts[-1]))
+    total = f"{cell.text} = " if len(counts) > 1 else ""
+    return Bar(label, total + " + ".join(counts) or cell.text, blocks)
