@@ -62,7 +62,7 @@ class Point(NamedTuple):
         times = self.trials.set_index("trial")[self.measure.column]
         elected = self.trials.set_index("trial")["elected"]
         times = times.mask(times.isna() & ~elected, math.inf).fillna(0)
-        return int(times.index[times.argmax()])
+        return int(times.index[int(times.argmax())])
 
 
 @once

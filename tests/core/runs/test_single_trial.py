@@ -31,6 +31,31 @@ def test_trace_shows_the_only_cell_of_a_profile(tmp_path):
     assert succeed("trace", "-a", "bully", "--profile", str(profile)).stdout == typed.stdout
 
 
+def write_further_grid(folder, latency):
+    profile = folder / "mine.toml"
+    top = 'engine = "simulate"\nfaults = "none"\nlatency = "10ms"'
+    profile.write_text(f'{top}\n[[also]]\nfaults = "pause:leader,for=1s"\nlatency = "{latency}"\nnodes = [4]')
+    return str(profile)
+
+
+def test_a_fault_has_the_conditions_of_the_grid_that_runs_it(tmp_path, capsys):
+    profile = write_further_grid(tmp_path, "80ms")
+    paused = {"algorithms": "bully", "faults": "pause:leader,for=1000ms"}
+    settings = single_trial_settings(paused, profile)
+    assert (settings.latency, settings.nodes) == ("80ms", (4,))
+    assert "latency 80ms" in capsys.readouterr().err
+    assert single_trial_settings(paused | {"latency": "3ms"}, profile).latency == "3ms"
+    assert single_trial_settings(paused | {"faults": "none"}, profile).latency == "10ms"
+    assert single_trial_settings(paused | {"faults": "leader-crash"}, profile).latency == "10ms"
+    assert capsys.readouterr().err == ""
+
+
+def test_a_note_says_that_one_trial_cannot_have_the_sweep_of_its_grid(tmp_path, capsys):
+    paused = {"algorithms": "bully", "faults": "pause:leader,for=1s"}
+    assert single_trial_settings(paused, write_further_grid(tmp_path, "1ms,2ms")).latency == "10ms"
+    assert "cannot have" in capsys.readouterr().err
+
+
 @pytest.mark.parametrize(("option", "values"), [("latency", "1ms,2ms"), ("detector", "perfect,heartbeat")])
 def test_an_option_that_the_profile_sweeps_needs_a_flag(tmp_path, option, values):
     profile = tmp_path / "mine.toml"

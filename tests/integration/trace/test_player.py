@@ -2,17 +2,21 @@
 
 import io
 import re
+from itertools import pairwise
 
 import msgspec
 import pytest
 from PIL import Image
 
 from bench.runs.storage.reader import read_events, read_rows, stored_events
+from bench.trace.diagram_layout import make_diagram_data
 from bench.trace.gif import render_gif
 from bench.trace.player import Flight, Playback, PlaybackStep, format_player, make_playback
+from bench.trial.critical_path import PartKind, find_critical_path
 from bench.trial.events import EVENT_TEMPLATES, EventKind
 from bench.trial.row import Trial
 from tests import ROOT
+from tests.helpers.critical_paths import play as play_trial
 from tests.helpers.traces import BEATS, simulated
 
 
@@ -181,3 +185,18 @@ def test_a_film_is_small_and_the_same_each_time() -> None:
     with Image.open(io.BytesIO(data)) as film:
         assert getattr(film, "n_frames", 1) > len(make_playback(log).steps)
     assert len(data) < 200_000
+
+
+def test_the_diagram_and_the_player_follow_the_critical_path():
+    _, log = play_trial("ring", faults="leader-crash", detector="heartbeat")
+    receipts = [log.events[it.event] for it in find_critical_path(log).parts if it.kind is PartKind.LINK]
+    links = [(event.peer, event.node) for event in receipts]
+    playback = make_playback(log)
+    assert [(hop.source, hop.target) for hop in playback.path] == links
+    bold = [step for step in playback.steps if step.is_critical and step.text.startswith("gets")]
+    assert [step.node for step in bold] == [target for _, target in links]
+
+    diagram = make_diagram_data(log)
+    (line,) = diagram.path
+    arrows = {((it.sent, it.source), (it.arrived, it.target)) for it in diagram.arrows}
+    assert len(arrows.intersection(pairwise(line))) == len(links)

@@ -1,0 +1,117 @@
+"""`trace RUN` with flags shows the median trial of the plotted point that they name."""
+
+import re
+import shlex
+import shutil
+from contextlib import chdir
+
+import pytest
+
+from bench import api
+from bench.commands.trace_point import find_point
+from bench.report.data.load import load_results
+from bench.report.data.points import list_points, name_point
+from bench.runs.storage.reader import stored_events
+from tests import ROOT
+from tests.helpers.in_process import refusal, succeed
+
+CRASH = ("-f", "leader-crash")
+
+
+@pytest.fixture(scope="module")
+def run(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("points") / "run"
+    faults = "none,leader-crash,pause:leader,for=700ms"
+    options = {"latency": "10ms,20ms", "delta": "50ms", "param": "raft.pre_vote=off,on", "engine": "simulate"}
+    return api.run(algorithms="ring,raft", nodes="3,8", faults=faults, trials=9, out=folder, **options)
+
+
+def select(run, algorithm, n, latency, parameters=""):
+    trials = run.trials
+    is_point = (trials.algorithm == algorithm) & (trials.n == n) & (trials.option_latency == latency)
+    return trials[is_point & (trials.fault_spec == "leader-crash") & (trials.parameters == parameters)]
+
+
+def read_trials(notes):
+    return [int(number) for number in re.findall(r"trial (\d+) \(", notes)]
+
+
+@pytest.mark.parametrize("n", [3, 8])
+def test_it_shows_the_median_trial_and_names_the_slowest(run, n):
+    flags = ("-a", "raft", "-n", str(n), *CRASH, "--latency", "0.01s", "--param", "raft.pre_vote=on")
+    done = succeed("trace", str(run.folder), *flags)
+    point = select(run, "raft", n, "10ms", "pre_vote=on").set_index("trial")
+    median, slowest = read_trials(done.stderr)
+    assert point.downtime_s[median] == point.downtime_s.median()
+    assert point.downtime_s[slowest] == point.downtime_s.max() > point.downtime_s.median()
+    assert f"seed {point.seed[median]}:" in done.stdout
+    assert ("repeated" in done.stderr) == (median not in stored_events(run.folder)) == (n == 3)
+
+    _, *command = shlex.split(done.stderr.splitlines()[-1].partition("): ")[2].replace(" -m bench", ""))
+    assert f"Critical path of the downtime: {1e3 * point.downtime_s[slowest]:.0f} ms" in succeed(*command).stdout
+
+
+def test_several_points_are_told_apart_by_their_flags(run):
+    line = refusal("trace", str(run.folder), "-a", "raft", "-n", "8", *CRASH)
+    choices = line.partition("add one of: ")[2].split(" | ")
+    assert len(choices) == 4
+    shown = {succeed("trace", str(run.folder), "-a", "raft", "-n", "8", *CRASH, *it.split()).stderr for it in choices}
+    assert len(shown) == 4
+
+
+def test_the_flags_of_every_point_find_it(small_bench):
+    points = list_points(load_results(small_bench))
+    for point in points:
+        words = name_point(point, points)
+        options = {"param": []}
+        for flag, value in zip(words[::2], words[1::2], strict=True):
+            name = {"-a": "algorithms", "-n": "nodes", "-f": "faults", "-e": "engine"}.get(flag, flag[2:])
+            options[name] = [*options["param"], value] if name == "param" else value
+        assert find_point(points, options) is point, words
+
+
+def test_a_fault_may_leave_out_its_length(run):
+    assert (
+        "for=700ms"
+        in succeed("trace", str(run.folder), "-a", "ring", "-n", "3", "-f", "pause:leader", "--latency", "10ms").stdout
+    )
+
+
+@pytest.mark.parametrize(
+    ("flags", "hint"),
+    [
+        ("-a ring -n 4", "choose from 3 | 8"),
+        ("-a bully", "choose from ring | raft"),
+        ("-f nonsense", "--faults"),
+        ("-a ring --seed 3", "leave it out"),
+    ],
+)
+def test_flags_that_name_no_point_are_refused(run, flags, hint, tmp_path):
+    assert hint in refusal("trace", str(run.folder), *flags.split(), "-o", str(tmp_path / "out.txt"))
+    assert not list(tmp_path.iterdir())
+
+
+def test_the_code_of_a_user_is_loaded_only_to_repeat_a_trial_and_only_if_it_is_named(tmp_path):
+    shutil.copy(ROOT / "bench/docs/programs/lcr.py", tmp_path / "traced_lcr.py")
+    with chdir(tmp_path):
+        succeed(
+            "run",
+            "-e",
+            "simulate",
+            "-a",
+            "ring,traced_lcr.py",
+            "-n",
+            "3,5,8",
+            "-f",
+            "none",
+            "-t",
+            "3",
+            "--no-report",
+            "-o",
+            "run",
+        )
+        assert "repeated" not in succeed("trace", "run", "-a", "ring", "-n", "8").stderr
+        line = refusal("trace", "run", "-a", "ring", "-n", "5", cwd=tmp_path)
+        typed = shlex.split(line.partition("if you trust it, write ")[2])
+        assert succeed("trace", "run", *typed, "-n", "5").stdout.startswith("ring, n=5")
+        assert "Critical path" in succeed("trace", "run", "-a", "traced_lcr.py", "-n", "5").stdout
