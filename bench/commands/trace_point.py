@@ -161,9 +161,7 @@ def _is_same(name: str, typed: str, stored: str) -> bool:
         if first == stored:
             return True
         with suppress(BadInputError):
-            return canonical_names(parse_names(first)) == {
-                canonical_name(stored)
-            }
+            return canonical_names(parse_names(first)) == {canonical_name(stored)}
     if name == "faults":
         with reading("--faults"):
             keys = [read_fault(format_joined(plan)).key for plan in parse_faults(typed)]

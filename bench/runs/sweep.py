@@ -65,14 +65,13 @@ def sweep(  # noqa: PLR0913 (the last three are optional)
         for engine, grids in group_by_engine(settings).items():
             session = engines.enter_context(engine.open(grids, run.manifest.as_stored(), cluster))
             planned, traced = plan_batch(run, settings, engine, session, budget)
-            medians = MedianTrials(planned if traced else planned.pick([]), engine.repeatable)
             is_host_per_cell = cluster is not None and not engine.spans_hosts
             # Real systems start anew for each trial
             in_rounds = not (engine.repeatable or engine.exclusive or is_host_per_cell)
             if in_rounds:
                 run.manifest.order = {"seed": settings.seed, "rounds": ROUNDS}
             if planned:
-                choosers = (medians, resume_cut_examples(run, planned, engine))
+                choosers = start_choosers(run, planned, engine, has_medians=bool(traced))
                 batches.append(EngineBatch(session, planned, traced, choosers, in_rounds))
         if run.done:
             run.manifest.continued += 1
@@ -153,14 +152,18 @@ def store_chosen_trials(run: Run, batches: Iterable[EngineBatch]) -> None:
                 run.store_events(log)
 
 
-def resume_cut_examples(run: Run, planned: Schedule, engine: Engine) -> CutExamples:
-    """Return the examples of `cut:every` among the trials that an engine has already run."""
+def start_choosers(
+    run: Run, planned: Schedule, engine: Engine, has_medians: bool
+) -> tuple[MedianTrials, CutExamples]:
+    """Return what chooses an engine's trials to store. It knows those that have already run."""
+    whole = Schedule(planned.settings, run.manifest.as_stored()).select(engine.name)
+    medians = MedianTrials(whole if has_medians else whole.pick([]), engine.repeatable)
     examples = CutExamples(planned, engine.repeatable)
-    if run.done and planned.shapes:
-        for row in read_rows(run.folder):
-            if row.engine == engine.name:
-                examples.note(row, None)
-    return examples
+    for row in read_rows(run.folder) if run.done else ():
+        if row.engine == engine.name:
+            medians.note(row, None)
+            examples.note(row, None)
+    return medians, examples
 
 
 def plan_batch(

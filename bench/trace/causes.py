@@ -90,7 +90,7 @@ def list_causes(log: Log) -> list[str]:
     """
     if log.timeless or not log.classes:
         return []
-    return ["", *describe_path(find_critical_path(log), log.began), *describe_messages(log)]
+    return [*describe_path(find_critical_path(log), log.began), *describe_messages(log)]
 
 
 def describe_path(path: CriticalPath, zero: int) -> Iterator[str]:

@@ -59,11 +59,11 @@ def format_trace(log: Log) -> str:
             which = f"  [{scenario.ids[source]}#{number}]"
         lines.append(f"{time:14.6f}  {name:{width}}  {words}{which}")
         lines += [f"{'':14}  {wrong}" for wrong in violations.get(id(event), ())]
-    return "\n".join([*lines, *_list_closing_lines(log), *list_causes(log)]) + "\n"
+    return "\n".join([*lines, *list_causes(log), *_list_closing_lines(log)]) + "\n"
 
 
 def _list_closing_lines(log: Log) -> list[str]:
-    """Return the lines below the events: what the log lacks, and a deadlock or an error."""
+    """Return the very last lines: what the log lacks, and a deadlock or an error."""
     lines = []
     if log.left_out:
         lines.append(f"{log.left_out} later events were not kept")

@@ -76,9 +76,7 @@ def plot_other_critical_paths(cells: Results) -> Figure:
     if harmless:
         figure.notes.append(f"No downtime in the median trials: {'; '.join(harmless)}.")
     if len(sections) > MAX_PANELS:
-        figure.notes.append(
-            f"Shown: {MAX_PANELS} of {len(sections)} faults; trace shows others."
-        )
+        figure.notes.append(f"Shown: {MAX_PANELS} of {len(sections)} faults; trace shows others.")
     return figure
 
 

@@ -94,9 +94,9 @@ def find_nearest_to_median(times: Mapping[int, Times], possible: Sequence[int]) 
 def measure_distance(time: float, other: float) -> float:
     """Return the seconds between two times, which may both be infinite.
 
-    It is rounded to ns, so that the two middle values of an even number are equally near.
+    It is rounded to half a ns, so that the two middle values of an even number are equally near.
     """
-    return 0.0 if time == other else round(abs(time - other), 9)
+    return 0.0 if time == other else round(2 * abs(time - other), 9) / 2
 
 
 def choose_explained_size(overview: int, sizes: Collection[int]) -> int:

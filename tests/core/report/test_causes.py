@@ -15,6 +15,7 @@ from bench.runs.storage.reader import stored_events
 from bench.trial.critical_path import PartKind
 from tests import ROOT
 from tests.helpers.figures import list_shown
+from tests.helpers.in_process import succeed
 
 USUAL = {"profile": "default", "engine": "simulate", "trials": 5}
 
@@ -135,3 +136,14 @@ def test_an_older_run_shows_what_its_logs_allow():
     figure = draw(load_results(folder), "critical_paths")
     assert any("ms)" in words for words in read_rows(figure.axes[-1]).values())
     assert any("older run" in note for note in figure.notes)
+
+
+def test_a_resumed_simulation_keeps_the_same_median_trials(tmp_path):
+    options = {"algorithms": "raft", "nodes": "3,5", "faults": "leader-crash", "out": tmp_path / "run", **USUAL}
+    before = stored_events(api.run(**options).folder)
+    rows = tmp_path / "run" / "trials.csv"
+    rows.write_bytes(b"".join(rows.read_bytes().splitlines(keepends=True)[:-1]))
+    for trial in before[1:]:
+        (tmp_path / "run" / "events" / f"{trial}.jsonl.gz").unlink()
+    succeed("run", "--resume", "--no-report", "-o", str(tmp_path / "run"))
+    assert stored_events(tmp_path / "run") == before

@@ -36,7 +36,7 @@ def test_a_joined_run_has_all_trials_and_can_run_them_again(parts: list[Path], t
     assert sum(kind.count for kind in read_kinds(run.folder)) == sum(row.messages for row in rows)
     for trial in stored_events(run.folder):
         assert read_events(run.folder, trial).scenario == planned.make(trial).scenario
-    assert len(stored_events(run.folder)) == 3
+    assert len(stored_events(run.folder)) == sum(len(stored_events(part)) for part in parts)
     assert manifest["finished"]
     assert len(api.read(*parts).trials) == 12
 

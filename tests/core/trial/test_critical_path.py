@@ -164,7 +164,7 @@ def test_a_log_that_was_cut_short_has_no_path():
     _, log = play("ring", faults="leader-crash")
     short = replace(log, events=log.events[:-1], left_out=1)
     assert find_critical_path(short).outages == []
-    assert list_causes(short) == ["", "The critical path is unknown: the log was cut short."]
+    assert list_causes(short) == ["The critical path is unknown: the log was cut short."]
 
 
 def test_the_path_of_a_stored_log_loads_no_algorithm():

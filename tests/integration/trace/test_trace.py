@@ -143,7 +143,8 @@ def test_a_run_keeps_the_events_that_are_shown_and_every_violation(tmp_path: Pat
     kept = {trial: read_events(out, trial) for trial in stored_events(out)}
     logs = [(log.scenario.algorithm, log.scenario.n) for _, log in sorted(kept.items())]
     two = "tests.helpers.nodes:TwoLeaders"
-    assert logs == [(two, 5), (two, 5), ("chang_roberts", 3), (two, 3), (two, 3)]
+    # The median trial of the overview's size, the first trial of the smallest size, and the violations
+    assert sorted(logs) == [("chang_roberts", 3), ("chang_roberts", 5), (two, 3), (two, 3), (two, 5), (two, 5)]
     assert [log.trial for log in kept.values()] == list(kept)
     assert {log.violations for log in kept.values() if log.scenario.algorithm == two} != {0}
     before = {path.name: path.read_bytes() for path in (out / "events").iterdir()}
@@ -156,7 +157,7 @@ def test_a_run_keeps_the_events_that_are_shown_and_every_violation(tmp_path: Pat
     (out / "trials.csv").write_bytes(b"".join(rows[:2]))  # what a kill leaves
     bench("run", "--resume", *words[:2], "--no-report", "-o", str(out), code=1)
     # the events of rows that are gone stay, as copies
-    assert {path.name.removesuffix(".1") for path in (out / "events").iterdir()} == before.keys()
+    assert {path.name.removesuffix(".1") for path in (out / "events").iterdir()} >= before.keys()
 
 
 # -- text ------------------------------------------------------------------------------------------------------------

@@ -48,7 +48,7 @@ def test_a_trial_of_a_real_system_can_be_replayed(
         run="run", trial=0, engine="systems", algorithm="etcd", n=3, fault="none", seed=1, rep=0, verdict="elected",
         stop="settled", violations=0, faults_planned=0, faults_fired=0, leaderless_s=0.25, overlap_s=0, outage_s=1.5,
     )  # fmt: skip
-    monkeypatch.setattr(outcome, "rerun_trial", lambda folder, trial, named: (row, None))
+    monkeypatch.setattr(outcome, "repeat_with_log", lambda folder, trial, named, wants_log: (row, None, None))
     assert outcome.replay_and_show(write_run(tmp_path / "run", []), 0, "", as_json=False) == 0
     said = capsys.readouterr().out
     assert said.startswith("etcd, n=3, none, seed 1\n")
