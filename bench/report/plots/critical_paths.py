@@ -2,8 +2,7 @@
 
 import math
 from collections.abc import Iterator, Sequence
-from itertools import chain, groupby
-from typing import Any
+from itertools import groupby
 
 from matplotlib.figure import Figure
 from matplotlib.patches import Patch
@@ -24,7 +23,6 @@ from bench.trace.causes import SUMMED_KINDS, Group, group_parts, sum_parts
 from bench.trial.critical_path import CriticalPath, Part, PartKind, find_critical_path
 from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
-    format_ms,
     format_time,
     format_whole_ms,
     join_names,
@@ -40,7 +38,8 @@ COLOURS = {
     PartKind.FAULT: "#6F7F95",
 }
 MAX_SINGLE_HOPS = 12  # more in a row are one block, with their number
-MIN_SHOWN_FRACTION = 0.02  # of its path, below which a sum such as the CPU time is not named
+MIN_SHOWN_FRACTION = 0.04  # of its path, below which an outage or the CPU time is not named
+MAX_NAMED_GROUPS = 4  # of a run of hops
 MAX_PANELS = 6
 FIRST_SCHEMA_WITH_WAITS = 10
 SAME_TIME = 0.05  # paths with the same steps are alike if their times differ by less
@@ -145,12 +144,8 @@ def _list_blocks(outage: Sequence[Part]) -> Iterator[Block]:
 
 
 def _make_block(group: Group) -> Block:
-    kind = group.parts[0].kind
-    look: dict[str, Any] = {"facecolor": COLOURS[kind], "edgecolor": "white", "linewidth": 1}
-    if kind in SUMMED_KINDS:  # a rim would hide the slivers, and the gap between two hops
-        look |= {"linewidth": 0, "zorder": 0.9}
     tooltip = f"{group.kinds}, {group.name}: {format_time(group.seconds)}"
-    return Block(1e3 * group.seconds, look, tooltip)
+    return Block(1e3 * group.seconds, COLOURS[group.parts[0].kind], tooltip)
 
 
 def _list_visible(path: CriticalPath) -> list[list[Part]]:
@@ -163,7 +158,9 @@ def _list_visible(path: CriticalPath) -> list[list[Part]]:
 
 def _list_named(parts: Sequence[Part]) -> list[Group]:
     """Return the groups of a path, and those of its sums that are large enough to be seen."""
-    least = MIN_SHOWN_FRACTION * sum(part.seconds for part in parts)
+    # Without the detection, which would dwarf all else in an election on fast links
+    election = sum(part.seconds for part in parts if part.kind is not PartKind.DETECTION)
+    least = MIN_SHOWN_FRACTION * election
     return [*group_parts(parts), *(it for it in sum_parts(parts) if it.seconds >= least)]
 
 
@@ -179,20 +176,29 @@ def _describe_outage(parts: Sequence[Part]) -> str:
         return "no leader until the trial ended"
     steps = []
     sums = []
-    for is_single_hop, alike in groupby(_list_named(parts), lambda it: it.kinds == "1 hop"):
+    for kinds, alike in groupby(_list_named(parts), lambda it: {part.kind for part in it.parts}):
         groups = list(alike)
-        if is_single_hop:
-            hops = list(chain.from_iterable(group.parts for group in groups))
-            groups = [Group(", ".join(group.name for group in groups), hops)]
-        for group in groups:
-            time = _format_part_time(group.seconds)
-            if group.parts[0].kind in SUMMED_KINDS:
-                sums.append(f"{group.parts[0].kind.value}{NO_BREAK}{time}")
-            else:
-                steps.append(f"{group.name.replace(' ×', f'{NO_BREAK}×')}{NO_BREAK}{time}")
+        if kinds.issubset(SUMMED_KINDS):
+            sums += [_format_group(it._replace(name=it.parts[0].kind.value)) for it in groups]
+        else:
+            steps += map(_format_group, _join_hops(groups) if kinds == {PartKind.LINK} else groups)
     return ", and ".join(filter(None, [" → ".join(steps), ", ".join(sums)]))
 
 
-def _format_part_time(seconds: float) -> str:
-    number = format_whole_ms(seconds) if seconds >= 0.0095 else format_ms(seconds)
-    return f"({number}{NO_BREAK}ms)"
+def _join_hops(groups: Sequence[Group]) -> Sequence[Group]:
+    """Return the groups of a run of hops, or one for all if each is single or they are many."""
+    hops = [part for group in groups for part in group.parts]
+    if len(hops) == len(groups) <= MAX_SINGLE_HOPS:
+        return [Group(", ".join(group.name for group in groups), hops)]
+    if len(groups) > MAX_NAMED_GROUPS:
+        kinds = join_names(dict.fromkeys(part.name for part in hops))
+        return [Group(f"{pluralize(len(hops), 'hop')} of {kinds}", hops)]
+    return groups
+
+
+def _format_group(group: Group) -> str:
+    """Format a group as in `Election ×4 (80 ms)`, where no line may break."""
+    ms = 1e3 * group.seconds
+    number = format_whole_ms(group.seconds) if ms >= 10 else f"{round(ms, 3):.2g}"
+    name = group.name.replace(" ×", f"{NO_BREAK}×")
+    return f"{name}{NO_BREAK}({number}{NO_BREAK}ms)"

@@ -1,7 +1,5 @@
 """Draw which messages are sent: the mean count of each kind, as a bar for each algorithm."""
 
-from typing import Any
-
 import pandas as pd
 from matplotlib.figure import Figure
 from matplotlib.patches import Patch
@@ -16,7 +14,6 @@ from bench.report.table.cells import Cell
 from bench.report.table.explained import order_rows
 from bench.report.table.sections import Section, list_sections
 
-RIM: dict[str, Any] = {"edgecolor": "white", "linewidth": 1}
 # Not by algorithm, so that one legend explains all bars
 COLOURS = {"election": "#4F93C4", "announcement": "#E0A23C"}
 MEANINGS = {"election": "to decide", "announcement": "to announce"}
@@ -61,6 +58,6 @@ def _make_bar(label: str, cell: Cell, kinds: pd.DataFrame) -> Bar:
     counts = []
     for kind, kind_class, mean in kinds[["kind", "class", "messages"]].itertuples(index=False):
         counts.append(f"{cell.format_value(mean)}{NO_BREAK}{kind}")
-        blocks.append(Block(mean, {"facecolor": COLOURS[kind_class], **RIM}, counts[-1]))
+        blocks.append(Block(mean, COLOURS[kind_class], counts[-1]))
     total = f"{cell.text} = " if len(counts) > 1 else ""
     return Bar(label, total + " + ".join(counts) or cell.text, blocks)

@@ -12,7 +12,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Rectangle
 from matplotlib.transforms import offset_copy
 
-from bench.report.plots.drawing.layout import Heading, make_panel_figure
+from bench.report.plots.drawing.layout import POINTS, Heading, make_panel_figure
 from bench.report.plots.drawing.page_figure import (
     CHARACTER,
     FONT_SIZE,
@@ -35,6 +35,7 @@ SPACE = 0.06  # inches
 NO_BREAK = "\xa0"
 WORD_FONT_SIZE = 9.6
 BOLD_WIDTH = 1.16  # of bold letters, relative to others
+MAX_LEFT = 2  # times the part right of zero; a bar that begins further left is cut off
 MAX_LINES = 4  # of the words above a bar
 
 
@@ -42,7 +43,7 @@ class Block(NamedTuple):
     """A piece of a bar."""
 
     length: float
-    look: dict[str, Any]  # of its rectangle
+    colour: str
     tooltip: str
     text: str = ""  # written inside, if it fits
 
@@ -116,8 +117,8 @@ def _measure_row(bar: Bar) -> float:
 
 def _draw_panel(axes: Axes, panel: BarPanel, height: float) -> None:
     """Draw the bars from the top down; the vertical axis has inches."""
-    left = min(0, *(bar.start for bar in panel.bars))
     right = max(bar.end for bar in panel.bars) or 1.0
+    left = max(min(0, *(bar.start for bar in panel.bars)), -MAX_LEFT * right)
     axes.set(xlim=(left, right), ylim=(height, 0), xlabel=panel.unit, yticks=[])
     axes.locator_params(axis="x", nbins=7, steps=[1, 2, 5, 10])
     axes.xaxis.set_major_formatter(lambda value, _: f"{value:,g}".replace("-", "−"))
@@ -151,12 +152,16 @@ def _draw_words(axes: Axes, bar: Bar, top: float) -> None:
 def _draw_blocks(axes: Axes, bar: Bar, top: float) -> None:
     first, last = axes.get_xlim()
     inches = axes.bbox.width / axes.figure.dpi / (last - first)  # of one unit
+    inside: Any = {"va": "center_baseline", "size": WORD_FONT_SIZE, "color": ON_OUTCOME}
+    middle = top + BAR_HEIGHT / 2
     left = bar.start
     for block in bar.blocks:
-        look = {"url": block.tooltip, **block.look}
-        axes.add_artist(Rectangle((left, top), block.length, BAR_HEIGHT, **look))
+        # The rim sets blocks apart, but must not hide a thin one
+        rim = min(1.0, POINTS * block.length * inches / 4)
+        look: Any = {"facecolor": block.colour, "edgecolor": "white", "linewidth": rim}
+        axes.add_artist(Rectangle((left, top), block.length, BAR_HEIGHT, url=block.tooltip, **look))
         if block.text and block.length * inches > CHARACTER * len(block.text):
-            middle = (left + block.length / 2, top + BAR_HEIGHT / 2)
-            text: Any = {"ha": "center", "va": "center_baseline", "size": WORD_FONT_SIZE}
-            axes.text(*middle, block.text, color=ON_OUTCOME, **text)
+            axes.text(left + block.length / 2, middle, block.text, ha="center", **inside)
         left += block.length
+    if bar.start < first:
+        axes.text((first + min(0, bar.end)) / 2, middle, "← begins earlier", ha="center", **inside)
