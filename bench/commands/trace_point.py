@@ -18,6 +18,7 @@ from bench.report.data.points import (
     list_points,
 )
 from bench.run_options import name_flag
+from bench.runs.engine_registry import get_engine
 from bench.runs.parse_options import parse_assignments, parse_names, split_words
 from bench.runs.plan.median_trials import Times
 from bench.runs.settings import print_notes
@@ -43,26 +44,40 @@ def trace_point(folder: Path, options: Mapping[str, Any], out: Path | None) -> N
     point = find_point(list_points(load_results(folder)), options)
     stored = stored_events(folder)
     median = point.choose_median(stored)
-    if median in stored:
-        log = read_trace(folder, median, out)
+    spans_hosts = get_engine(point.flags["engine"]).spans_hosts
+    shown = _choose_stand_in(point, stored) if spans_hosts else median
+    if shown in stored:
+        log = read_trace(folder, shown, out)
     else:
-        log = _repeat(folder, median, point.flags["algorithms"], options.get("algorithms", ""))
+        log = _repeat(folder, shown, point.flags["algorithms"], options.get("algorithms", ""))
     show(log, out)
-
-    def describe(trial: int) -> str:
-        time = point.times.get(trial, Times(math.inf)).plotted
-        result = f"{point.measure.name.lower()} {format_time(time)}"
-        return f"trial {trial} ({result if math.isfinite(time) else 'no leader'})"
 
     scenario = log.scenario
     what = f"{log.label or algorithm_label(scenario.algorithm)}, n={scenario.n}, {scenario.fault}"
+    rank = "the median" if shown == median else "the stored one nearest to the median"
     trials = pluralize(len(point.trials), "trial")
-    notes = [f"{what}: this is the median of {trials}, {describe(median)}"]
-    if median not in stored:
-        notes.append("the run did not keep its events, so it was repeated")
-    if (slowest := point.choose_slowest()) != median:
-        notes.append(f"the slowest is {describe(slowest)}: {_format_lookup(folder, slowest)}")
+    notes = [f"{what}: this is {_describe_trial(point, shown)}, {rank} of {trials}"]
+    if shown not in stored:
+        caveat = "" if get_engine(log.engine).repeatable else ", and its times may differ"
+        notes.append(f"the run did not keep its events, so it was repeated{caveat}")
+    if (slowest := point.choose_slowest()) != shown:
+        command = _format_lookup(folder, slowest)
+        notes.append(f"the slowest is {_describe_trial(point, slowest)}: {command}")
     print_notes(notes)
+
+
+def _describe_trial(point: Point, trial: int) -> str:
+    time = point.times.get(trial, Times(math.inf)).plotted
+    result = f"{point.measure.name.lower()} {format_time(time)}"
+    return f"trial {trial} ({result if math.isfinite(time) else 'no agreed leader'})"
+
+
+def _choose_stand_in(point: Point, stored: Sequence[int]) -> int:
+    trial = point.choose_stored(stored)
+    if trial is None:
+        why = "the run kept no events of this point, and a trial on several hosts is not repeated"
+        raise BadInputError(f"{why}; choose the size of the report's critical paths")
+    return trial
 
 
 def _repeat(folder: Path, trial: int, algorithm: str, named: str) -> Log:

@@ -12,9 +12,12 @@ import pytest
 from msgspec.structs import replace
 
 from bench.engines.base.run_on_dask import Cluster
+from bench.runs.storage.reader import read_events, read_rows, stored_events
+from bench.trial.critical_path import find_critical_path
 from bench.trial.execution_record import StopReason
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
+from tests.helpers.critical_paths import get_explained_seconds
 from tests.helpers.dask_cluster import AS_HOST, Machines, await_workers
 from tests.helpers.deadlocks import DEADLOCKS, LAST_BEAT, check_deadlock, check_last_heartbeat
 from tests.helpers.host_trials import open_pool, run_trial
@@ -246,3 +249,17 @@ def test_node_properties_reach_other_machines(cluster, tmp_path, engine):
     words += ["-e", engine, "--delta", "200ms", "--cluster", address, "--no-report", "-o", str(tmp_path / "run")]
     printed = bench("run", *words, "--property", "battery=20/90/50", "--json").stdout
     assert sorted(json.loads(line)["leader_battery"] for line in printed.splitlines()) == [50, 90]
+
+
+def test_the_median_trials_have_critical_paths(cluster, tmp_path):
+    address, _ = cluster
+    cells = ("-a", "raft", "-n", "3,4", "-f", "none,leader-crash", "-t", "2", "--delta", "100ms")
+    bench("run", "-e", "hosts", "--cluster", address, *cells, "--no-report", "-o", str(tmp_path / "run"))
+    stored = {row.trial: row for row in read_rows(tmp_path / "run")}
+    logs = [read_events(tmp_path / "run", trial) for trial in stored_events(tmp_path / "run")]
+    assert sum(log.scenario.n == 4 for log in logs) == 2
+    for log in logs:
+        path = find_critical_path(log)
+        assert path.seconds == pytest.approx(get_explained_seconds(stored[log.trial], path), rel=0.05)
+    # Hosts cannot repeat a trial, so one with stored events stands in for the median
+    assert "Critical path" in bench("trace", str(tmp_path / "run"), "-a", "raft", "-n", "3", "-f", "none").stdout
