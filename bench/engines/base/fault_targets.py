@@ -20,7 +20,7 @@ from bench.trial.faults.plan import (
     Plan,
     SameNode,
 )
-from bench.trial.faults.whom import Roles, parse_whom
+from bench.trial.faults.whom import ALL, Roles, parse_whom
 from bench.trial.scenario import Scenario
 
 
@@ -71,8 +71,11 @@ class TargetResolver:
                 return [position]
             case NamedNodes(words):
                 roles = self.find_roles(injection.has_own_time)
-                missing = [NO_NODE for word in words if not roles.select([word])]
-                return roles.select(words) + missing
+                found = roles.select(words)
+                # Asking for each word alone takes time in the square of a large group
+                if len(found) == len(words) and ALL not in words:
+                    return found
+                return found + [NO_NODE for word in words if not roles.select([word])]
             case SameNode():
                 return self.victims.get(injection.fault, [NO_NODE])
             case Nobody():

@@ -11,6 +11,7 @@ from types import FunctionType
 from msgspec.structs import replace
 
 from algorithms.model import Model, Node
+from bench._support.plural import pluralize
 from bench.engines.base.extreme_ids import check_extreme
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.base.interface import Settings
@@ -222,6 +223,8 @@ def target_problem(fault: Fault, n: int, dead: Collection[int]) -> str | None:
     live = n - len(dead)
     if fault.values.get("rank", 1) > live:
         return f"there are only {live} live nodes at n = {n}"
+    if fault.values.get("followers", 0) >= live:
+        return f"the leader has only {pluralize(live - 1, 'live follower')} at n = {n}"
     needed = 1 + max(fault.whom.roles, default=0)
     if needed > live:
         what = "these links need" if fault.whom.links else f"f{needed - 1} needs"

@@ -61,6 +61,8 @@ class Axis(NamedTuple):
     def words(self) -> str:
         """Return its name in a sentence."""
         owner, _, key = self.name.rpartition(".")
+        if key == "followers" and owner.rstrip(digits) == "crash":
+            return "crashed followers"
         if owner:
             return f"{owner} {TIME_WORDS.get(key, key)}"
         if self.is_added:

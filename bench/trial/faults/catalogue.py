@@ -32,6 +32,7 @@ from bench.trial.faults.plan import (
     Leave,
     LinkFaults,
     LoseAnswer,
+    NamedNodes,
     Nobody,
     NodeAt,
     Pause,
@@ -45,7 +46,7 @@ from bench.trial.faults.plan import (
     Target,
     end_of,
 )
-from bench.trial.faults.whom import ALL, parse_whom
+from bench.trial.faults.whom import ALL, list_leader_and_followers, parse_whom
 
 # What holds the election: nodes, clients of a backend, or real servers
 KINDS = ("algorithms", "recipes", "systems")
@@ -276,11 +277,15 @@ def crash_some(it: FaultContext) -> FaultEffects:
         yield it.inject_at(at, Crash(NodeAt(position)))
 
 
-@fault(f"crash:NODES{WHEN}", applies_to=KINDS, settled=True, is_second_form=True)
+@fault(f"crash:NODES[,followers=COUNT]{WHEN}", applies_to=KINDS, settled=True, is_second_form=True)
 def crash(it: FaultContext) -> Iterator[Injection]:
-    """NODES crash (SIGKILL): leader, f1, a position or all, or several as in leader/f1. They
-    restart after for=TIME with only their stable storage; without it, they stay down"""
-    return it.inject_and_end(Crash(it.choice), default=None)
+    """NODES crash (SIGKILL): leader, f1, a position or all, or several as in leader/f1;
+    leader,followers=2 is leader/f1/f2. They restart after for=TIME with only their stable storage;
+    without it, they stay down"""
+    target = it.choice
+    if followers := it.given.get("followers"):
+        target = NamedNodes(list_leader_and_followers(followers))
+    return it.inject_and_end(Crash(target), default=None)
 
 
 @fault("cascade:K", settled=True)

@@ -12,7 +12,7 @@ from bench.errors import ElectionBenchError
 from bench.trial.faults.catalogue import CRASH_TIMINGS, FAULTS, WHEN, fault, list_forms
 from bench.trial.faults.cut_shapes import EVERY
 from bench.trial.faults.plan import SIDES, Leader, NamedNodes, NodeAt, Target
-from bench.trial.faults.whom import ALL, LEADER, Whom, parse_whom
+from bench.trial.faults.whom import ALL, LEADER, Whom, list_leader_and_followers, parse_whom
 from bench.trial.network.latency import is_model, make_link_sampler, seconds
 from bench.trial.network.partial_connectivity import PATTERNS
 
@@ -53,6 +53,8 @@ class Fault(msgspec.Struct, frozen=True):
     @property
     def whom(self) -> Whom:
         """Return the nodes and links that it names."""
+        if "followers" in self.parameters:
+            return Whom(list_leader_and_followers(self.values["followers"]))
         key = "" if self.name in ("crash", "pause", "cut") else "on"
         return parse_whom(self.parameters.get(key, ""))
 
@@ -148,6 +150,7 @@ def read_cut(text: str) -> str:
 
 # The parser of each placeholder, and which values it accepts
 PLACEHOLDERS: dict[str, tuple[Read, Accepts]] = {
+    "COUNT": (int, lambda value: 0 <= value <= 1_000_000),  # a sweep may begin with 0
     "DRIFT": (read_fraction, lambda value: 0 <= value < 1),
     "FACTOR": (float, lambda value: 0 < value <= 1e6),
     "FRACTION": (read_fraction, lambda value: 0 <= value <= 1),  # a sweep may begin with 0
@@ -168,6 +171,7 @@ PLACEHOLDERS: dict[str, tuple[Read, Accepts]] = {
 }
 # The same in words, where the meaning of the fault does not say it
 ACCEPTED = {
+    "COUNT": "a whole number from 0 to 1000000",
     "DRIFT": "at least 0 and below 1, as in 0.1 or 10%",
     "FACTOR": "a number above 0, and at most 1000000",
     "FRACTION": "from 0 to 1, as in 0.1 or 10%",
@@ -219,8 +223,8 @@ def parse_fault(text: str) -> Fault:
     parameters: dict[str, str] = {}
     for word, (key, value) in zip(words, pairs, strict=True):
         if key not in known:
-            if name in LEADER_CRASHES and key in ("at", "for"):
-                write = f"write crash:leader{WHEN}, as in crash:leader,{word}"
+            if name in LEADER_CRASHES and key in ("followers", "at", "for"):
+                write = f"write crash:leader[,followers=COUNT]{WHEN}, as in crash:leader,{word}"
             raise ValueError(f"{name} does not take {word!r}; {write}")
         if key in parameters:
             raise ValueError(f"{text!r} gives {key or name} twice; {write}")
@@ -236,6 +240,9 @@ def parse_fault(text: str) -> Fault:
         parameters = {"": kind.default} | parameters
     if not is_complete(kind.syntax, parameters):
         raise ValueError(f"{text!r} lacks a parameter or has one too many; {write}")
+    if "followers" in parameters and parameters[""] != LEADER:
+        advice = f"write crash:leader,followers={parameters['followers']}, or name each node"
+        raise ValueError(f"{text!r} counts followers, which crash with the leader; {advice}")
     return Fault(name, parameters)
 
 

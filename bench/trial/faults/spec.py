@@ -31,6 +31,7 @@ from bench.trial.network.link_sets import list_links
 # Parameters that say when a fault happens and for how long, but not what it does
 TIMING = ("at", "every", "for")
 UNITS = {  # of the placeholders that stand for a quantity
+    "COUNT": "",
     "DRIFT": "fraction",
     "FACTOR": "",
     "FRACTION": "fraction",
@@ -182,7 +183,7 @@ class FaultSpec:
     def node_faults(self) -> tuple[str, ...]:
         """Return the names of the parts that begin during the trial, as they are usually spelt."""
         parts = [part for part in self.parts if not part.is_steady and part.name != "none"]
-        return tuple("leader-crash" if part == LEADER_CRASH else part.name for part in parts)
+        return tuple("leader-crash" if _is_leader_crash(part) else part.name for part in parts)
 
     @property
     def is_every_cut(self) -> bool:
@@ -284,9 +285,14 @@ def _drop(fault: Fault, keys: Collection[str]) -> Fault:
     return Fault(fault.name, kept)
 
 
+def _is_leader_crash(fault: Fault) -> bool:
+    """Return whether a fault is `crash:leader`, also as the start of a sweep of its followers."""
+    return _drop(fault, ["followers"]) == LEADER_CRASH and not fault.values.get("followers")
+
+
 def _respell(fault: Fault) -> Fault:
     """Return the fault that does to a settled leader what a `strike` does at a fixed time."""
-    if _drop(fault, ["at"]) == LEADER_CRASH:
+    if _is_leader_crash(_drop(fault, ["at"])):
         return Fault("leader-crash")
     if fault.name != "strike" or "node" in fault.parameters:
         return fault

@@ -62,6 +62,11 @@ def parse_whom(text: str) -> Whom:
     return Whom(tuple(nodes), tuple(links))
 
 
+def list_leader_and_followers(followers: int) -> tuple[str, ...]:
+    """Return the words for the leader and its first so many followers."""
+    return (LEADER, *(f"f{role}" for role in range(1, followers + 1)))
+
+
 def _parse_role(word: str) -> int:
     return 0 if word == LEADER else int(word.removeprefix("f"))
 

@@ -33,6 +33,8 @@ def describe_fault(text: str) -> str | None:
     name, _, rest = text.partition(":")
     given = dict(split_parameter(word, has_timing=False) for word in rest.split(","))
     what = _describe_action(name, given.pop("", ""), given.pop("on", ""))
+    if name == "crash" and "followers" in given:
+        what = _describe_joint_crash(given.pop("followers"))
     if what is None or given.keys() - TIME_WORDS.keys():
         return None
     times = [f"{word} {_add_space(given[key])}" for key, word in TIME_WORDS.items() if key in given]
@@ -54,6 +56,12 @@ def _describe_action(name: str, value: str, on: str) -> str | None:
         case _ if name in NOUNS:
             return _describe_link_fault(name, value, parse_whom(on))
     return None
+
+
+def _describe_joint_crash(followers: str) -> str:
+    if followers == "0":
+        return "leader crashes alone"
+    return f"leader and {followers} follower{'' if followers == '1' else 's'} crash"
 
 
 def _describe_cut(whom: Whom) -> str | None:

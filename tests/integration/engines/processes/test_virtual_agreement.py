@@ -44,6 +44,7 @@ EXAMPLES = [
 # Two nodes restart together, or a heartbeat ends a suspicion just as a message arrives
 WITH_SIMULTANEOUS_EVENTS = [
     "crash:leader/f1,for=710ms",
+    "crash:leader,followers=1",
     "partition:leader-alone,for=1010ms",
     "cut:leader-f1,for=710ms",
     "partition:halves,for=1510ms+crash:f1,at=310ms,for=410ms",
