@@ -134,7 +134,7 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 FILLED = {"K": "2", "TIME": "2ms", "KIND": "Election", "POSITION": "1", "FACTOR": "5", "RATE": "10", "SHARE": "0.5"}
 FILLED |= {"PROBABILITY": "0.05", "LATENCY": "uniform:1ms:9ms", "LINKS": "leader-f1", "PERIOD": "1ms", "SIDE": "next"}
-FILLED |= {"NODES": "leader", "WHOM": "0/f1-to-all", "FRACTION": "0.3", "DRIFT": "0.1"}
+FILLED |= {"NODES": "leader", "WHOM": "0/f1-to-all", "FRACTION": "0.3", "DRIFT": "0.1", "COUNT": "1"}
 
 
 def list_examples(fault: str) -> list[str]:

@@ -108,6 +108,7 @@ SAMPLED_FAULTS = {
 JOINED_FAULTS = {
     "crash:f1+crash:leader,at=20ms": "a follower crashes, and later the leader",
     "crash:leader+crash:f1,at=500us": "the leader crashes, and a follower just after it",
+    "crash:leader,followers=2": "the leader and two followers crash together",
     "partition:leader-alone,for=40ms+crash:leader,at=60ms": (
         "the leader is isolated, the partition heals, and then the leader crashes"
     ),

@@ -224,7 +224,7 @@ def parse_fault(text: str) -> Fault:
     for word, (key, value) in zip(words, pairs, strict=True):
         if key not in known:
             if name in LEADER_CRASHES and key in ("followers", "at", "for"):
-                write = f"write crash:leader[,followers=COUNT]{WHEN}, as in crash:leader,{word}"
+                write = f"write crash:leader{WHEN}, as in crash:leader,{word}"
             raise ValueError(f"{name} does not take {word!r}; {write}")
         if key in parameters:
             raise ValueError(f"{text!r} gives {key or name} twice; {write}")
@@ -240,10 +240,15 @@ def parse_fault(text: str) -> Fault:
         parameters = {"": kind.default} | parameters
     if not is_complete(kind.syntax, parameters):
         raise ValueError(f"{text!r} lacks a parameter or has one too many; {write}")
+    check_followers(text, parameters)
+    return Fault(name, parameters)
+
+
+def check_followers(text: str, parameters: Mapping[str, str]) -> None:
+    """Raise ValueError if a number of followers stands beside other nodes than the leader."""
     if "followers" in parameters and parameters[""] != LEADER:
         advice = f"write crash:leader,followers={parameters['followers']}, or name each node"
         raise ValueError(f"{text!r} counts followers, which crash with the leader; {advice}")
-    return Fault(name, parameters)
 
 
 def refuse_comma(text: str) -> NoReturn:

@@ -57,7 +57,7 @@ def begun(*words):
 
 def check_trials(address):
     with open_pool(address, "bully", "chang_roberts", f"{NODES}:Raises", f"{NODES}:Bulky") as pool:
-        for fault in ("none", "leader-crash", "crash-recover:after=10ms", "crash:rank=2"):
+        for fault in ("none", "leader-crash", "crash-recover:after=10ms", "crash:rank=2", "crash:leader,followers=2"):
             run_trial(pool, scene("chang_roberts", fault, 5))
         run_trial(pool, scene(f"{NODES}:Bulky", "none", 5))
         failed = pool.observe(scene(f"{NODES}:Raises", "none", 5))
