@@ -73,7 +73,7 @@ def settings_of(manifest: Manifest, named: str) -> Settings:
 def options_of(settings: Settings) -> dict[str, Any]:
     """Return the options that `make_settings` turns into `settings`."""
     options: dict[str, Any] = msgspec.to_builtins(settings)
-    for derived in ("profile", "old_rules", "old_horizon", "old_network", "declared"):
+    for derived in ("profile", "old_rules", "old_horizon", "old_network", "old_ranks", "declared"):
         del options[derived]
     if not options.pop("routed") and settings.topology == "grid":
         del options["topology"]
@@ -159,6 +159,6 @@ def restate_old_settings(settings: Settings, options: Mapping[str, Any]) -> Sett
 def without_layout(settings: Settings) -> Settings:
     """Return settings without the keys that a resumed run keeps, whatever its profile says."""
     unset: dict[str, Any] = {"section": "", "routed": False, "declared": {}, "old_horizon": False}
-    unset |= {"old_network": False, "clock": Clock.WALL, "check_clock": False}
+    unset |= {"old_network": False, "old_ranks": False, "clock": Clock.WALL, "check_clock": False}
     grids = [msgspec.structs.replace(grid, **unset) for grid in settings.grids]
     return join_grids(grids, settings.project)

@@ -1,5 +1,6 @@
 """Build the fully determined scenario of one trial in a grid."""
 
+from functools import lru_cache
 from random import Random
 
 import msgspec
@@ -45,7 +46,7 @@ def make_grid_scenario(  # noqa: PLR0913
         spell_properties(settings), settings.declared, settings.topology, n, seed
     )
     if initiators == SPREAD:
-        initiators = str(choose_by_rank(ids, settings.dead, even_phase(rep)))
+        initiators = str(choose_by_rank(ids, settings.dead, choose_quantile(settings, n, rep)))
     seed = choose_seed(settings, n, fault, rep)
     faults = parse_joined(fault)
     latency = settings.link_latency
@@ -116,6 +117,37 @@ def even_phase(rep: int) -> float:
     bits = f"{2 * (pair + 1):b}"
     phase = int(bits[::-1], 2) / 2 ** len(bits)
     return float(1 - phase if is_mirrored else phase)
+
+
+def choose_quantile(settings: Settings, n: int, rep: int) -> float:
+    """Return where the initiator of a repetition stands among the live ids, from 0 to below 1."""
+    if settings.old_ranks:
+        return even_phase(rep)
+    live = n - len(settings.dead)
+    return (spread_rank(rep, settings.trials, live) + 0.5) / live
+
+
+def spread_rank(rep: int, trials: int, live: int) -> int:
+    """Return the rank of a repetition's initiator among `live` nodes, counted from 0.
+
+    The ranks are divided into a stratum for each of a cell's `trials`, which takes its midpoint.
+    A run that goes on beyond them takes other points of the same strata.
+    """
+    again, within = divmod(rep, trials)
+    stratum = _order_strata(trials)[within]
+    # The upper half mirrors the lower one, so that rounding does not move the mean rank
+    lower = min(stratum, trials - 1 - stratum)
+    rank, rest = divmod((lower + even_phase(again)) * live, trials)
+    # A point between two ranks takes each in turn, so that rounding does not narrow their spread
+    if rest == 0 and (lower + again) % 2:
+        rank -= 1
+    return int(rank if lower == stratum else live - 1 - rank)
+
+
+@lru_cache(maxsize=16)
+def _order_strata(trials: int) -> dict[int, int]:
+    """Return the stratum of each repetition, so that a run that stops early has an even spread."""
+    return {rep: stratum for stratum, rep in enumerate(sorted(range(trials), key=even_phase))}
 
 
 def quorum_at_risk(scenario: Scenario) -> int | msgspec.UnsetType:

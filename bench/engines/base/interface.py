@@ -87,6 +87,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     # graphs, when positions alone placed nodes, when properties needed the graph's own spelling,
     # and when the leader's distance ignored the fault `delay`
     old_network: bool = False
+    old_ranks: bool = False  # whether it was stored when `spread` took its ranks from `even_phase`
     also: tuple["Settings", ...] = ()  # more grids of the same run
 
     @property

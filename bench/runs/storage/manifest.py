@@ -134,6 +134,8 @@ class Manifest(Struct):
             manifest.settings = _with_old_horizon(manifest.settings)
         if manifest.settings and "old_network" not in stored["settings"]:
             manifest.settings = _with_old_network(manifest.settings)
+        if manifest.settings and "old_ranks" not in stored["settings"]:
+            manifest.settings = _with_old_ranks(manifest.settings)
         # Earlier versions did not call a run finished if it skipped trials, but counted its trials
         if manifest.skipped and manifest.trials is not None:
             manifest.finished = True
@@ -198,6 +200,12 @@ def _with_old_rules(settings: Settings) -> Settings:
 def _with_old_network(settings: Settings) -> Settings:
     """Return the settings of an earlier version, whose trials keep their δ and their places."""
     return replace(settings, old_network=True, also=tuple(map(_with_old_network, settings.also)))
+
+
+def _with_old_ranks(settings: Settings) -> Settings:
+    """Return the settings of an earlier version, whose trials keep their initiators."""
+    also = tuple(map(_with_old_ranks, settings.also))
+    return replace(settings, old_ranks=settings.initiators == SPREAD, also=also)
 
 
 def _with_old_horizon(settings: Settings) -> Settings:

@@ -1,16 +1,22 @@
 """All algorithms get the same problem: each test is a way in which the set-up once decided the result."""
 
 from collections import defaultdict
+from statistics import mean
 
 import pytest
+from msgspec import json
 from msgspec.structs import replace
 
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import choose_settings
+from bench.runs.storage.manifest import Manifest
+from bench.runs.stored_settings import check_resumed
 from bench.trial.faults.spec import read_fault
 from bench.trial.network.latency import read_matrix
 from tests.helpers.contests import SIM, SIX
 from tests.helpers.contests import run as run
+
+SPREAD = {"engine": "simulate", "algorithms": "bully", "nodes": "64", "faults": "none", "initiators": "spread"}
 
 
 def test_the_default_profile_gives_all_six_the_same_cells_and_heartbeats():
@@ -65,6 +71,37 @@ def test_one_initiator_is_spread_evenly_over_the_ranks(run):
     """Bully sends n − 1 + k(k + 1) messages if k nodes are above the one that starts."""
     trials = run(algorithms="bully", nodes=8, faults="none", detector="perfect", initiators="spread", trials=16)
     assert sorted(trials["messages"]) == [7 + k * (k + 1) for k in range(8) for _ in range(2)]
+
+
+def list_ranks(schedule):
+    scenarios = [planned.scenario for planned in schedule]
+    return [sorted(it.ids).index(it.ids[int(it.initiators)]) for it in scenarios]
+
+
+def test_the_initiators_of_the_default_profile_give_bully_its_exact_mean():
+    schedule = Schedule(choose_settings({"algorithms": "bully"}, "default"), {})
+    blocks = [block for block in schedule.blocks if block.grid.initiators == "spread"]
+    assert blocks
+    for numbers, _, n, _ in blocks:
+        messages = [n - 1 + (n - 1 - rank) * (n - rank) for rank in list_ranks(schedule.pick(numbers))]
+        assert mean(messages) == pytest.approx((n * n - 1) / 3 + n - 1, rel=0.01), n
+
+
+def test_a_run_that_stops_early_or_goes_on_still_spreads_its_initiators():
+    schedule = Schedule(choose_settings(SPREAD | {"trials": 16}, ""), {})
+    assert {rank // 16 for rank in list_ranks(schedule[:5])} == {0, 1, 2, 3}
+    assert len(set(list_ranks(schedule.pick(range(48))))) > 32
+
+
+def test_a_stored_run_keeps_its_initiators_and_resumes():
+    options = SPREAD | {"trials": 4}
+    stored = json.decode(json.encode(Manifest(settings=choose_settings(options, "")).as_stored()))
+    assert list_ranks(Schedule(Manifest.parse(stored).settings, {})) == [40, 23, 55, 8]
+    del stored["settings"]["old_ranks"]
+    older = Manifest.parse(Manifest.parse(stored).as_stored()).settings
+    assert list_ranks(Schedule(older, {})) == [32, 16, 48, 8]
+    check_resumed(older, options, None)
+    check_resumed(older, {}, None)
 
 
 def test_under_each_fault_of_the_default_profile_the_nodes_draw_the_same_numbers():
