@@ -167,7 +167,7 @@ def run(  # noqa: PLR0913
         settings = choose_settings(options | added, profile or "", bool(cluster))
     if dry_run:
         done = {row.trial for row in read_rows(folder)} if resume else set()
-        click.echo(forecast(settings, done, budget))
+        click.echo(forecast(settings, done, budget, report=not no_report))
         return
     machines = join_cluster(cluster, settings) if cluster else None
     if resume:

@@ -39,22 +39,27 @@ def describe_plan(trials: int, seconds: float, budget: TimeBudget | None = None)
         return plan
     given = format_duration(budget.given)
     if seconds > budget.given:
-        return f"{plan} instead of {given}, because each combination gets at least {MIN_TRIALS}"
+        reason = f"each combination gets at least {MIN_TRIALS}"
+        if budget.report:
+            reason += f", and the report takes about {format_duration(budget.report)}"
+        return f"{plan} instead of {given}, because {reason}"
     return f"{plan}; then more, up to {given} in total"
 
 
 def estimate_tail(settings: Settings, report: bool) -> float:
-    """Predict the seconds that a run with projections needs after its last trial; else 0."""
-    if not settings.project:
-        return 0.0
-    drawing = read_pace("report", usual=DEFAULT_REPORT_SECONDS) if report else 0.0
-    return read_pace("projection", usual=DEFAULT_PROJECTION_SECONDS) + drawing
+    """Predict the seconds that a run needs after its last trial, for projections and report."""
+    seconds = read_pace("report", usual=DEFAULT_REPORT_SECONDS) if report else 0.0
+    if settings.project:
+        seconds += read_pace("projection", usual=DEFAULT_PROJECTION_SECONDS)
+    return seconds
 
 
-def forecast(settings: Settings, done: Container[int], budget: TimeBudget | None = None) -> str:
+def forecast(
+    settings: Settings, done: Container[int], budget: TimeBudget | None = None, report: bool = True
+) -> str:
     """Describe the remaining work of a run without running it."""
     trials = 0
-    seconds = estimate_tail(settings, report=True)
+    seconds = estimate_tail(settings, report)
     for engine in {grid.engine for grid in settings.grids}:
         planned = Schedule(settings, {}).select(engine).without(done)
         missing, _ = planned.split_runnable()

@@ -100,7 +100,7 @@ def test_the_further_turns_of_a_time_budget_count_by_time(clock: SimpleNamespace
 
 def test_a_dry_run_says_what_the_run_says_and_writes_nothing(tmp_path: Path) -> None:
     done = bench(*RUN, str(tmp_path / "run"), "--dry-run")
-    assert done.stdout == "24 trials, about 1 s\n"
+    assert re.fullmatch(r"24 trials, about \d+ s\n", done.stdout)
     assert done.stderr == ""
     assert not list(tmp_path.iterdir())
 
@@ -168,7 +168,17 @@ def test_a_forecast_follows_what_earlier_trials_took_on_this_machine(
 
     usual = foresee("another", 7)
     assert foresee(cpu_name(), 3) == pytest.approx(3 * usual)
-    assert forecast(settings, set()) == f"100 trials, about {format_duration(3 * usual)}"
+    assert forecast(settings, set(), report=False) == f"100 trials, about {format_duration(3 * usual)}"
+
+
+def test_the_estimate_includes_the_report_if_there_is_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    earlier = tmp_path / "results" / "earlier"
+    earlier.mkdir(parents=True)
+    (earlier / "manifest.json").write_text(json.dumps({"machine": {"cpu": cpu_name()}, "pace": {"report": 7200}}))
+    assert "about 2 h" in bench(*RUN, "run", "--dry-run", cwd=tmp_path).stdout
+    assert " h " not in bench(*RUN, "run", "--dry-run", "--no-report", cwd=tmp_path).stdout
+    assert "the report takes about 2 h" in bench(*RUN, "run", "--dry-run", "--for", "1m", cwd=tmp_path).stdout
 
 
 def test_a_resumed_run_is_judged_as_a_whole(tmp_path: Path) -> None:
