@@ -44,7 +44,8 @@ def list_caveats(
     for column in labelled:
         timed = {name: cell for name, cell in column.items() if cell.has_value}
         if {cell.caveat is Caveat.DETECTION for cell in timed.values()} == {True, False}:
-            yield _describe_detection(timed, has_advice)
+            advice = f"; to compare their times, {_advise(timed, results)}" if has_advice else ""
+            yield f"{_describe_detection(timed)}{advice}."
             return
 
 
@@ -74,23 +75,40 @@ def name_those(columns: Iterable[Column], caveat: Caveat) -> str:
     return name_some([*dict.fromkeys(names)])
 
 
-def _describe_detection(column: Column, has_advice: bool) -> str:
-    """Say who detects faults otherwise than the fastest, and how to give all the same timing."""
+def _describe_detection(column: Column) -> str:
+    """Say who detects faults otherwise than the fastest."""
     odd = [name for name, cell in column.items() if cell.caveat is Caveat.DETECTION]
     usual = [name for name in column if name not in odd]
     verb = "detects" if len(odd) == 1 else "detect"
     detector = column[usual[0]].detection.words
     if detector == PERFECT_DETECTOR:
         detector = "told at once, without a timeout"
-    difference = f"{name_some(odd)} {verb} faults differently from {name_some(usual)} ({detector})"
-    if not has_advice:
-        return f"{difference}."
-    flags = dict.fromkeys(flag for cell in column.values() for flag in _list_flags(cell.detection))
-    steps = [f"use {' '.join(flags)}"] if flags else []
+    return f"{name_some(odd)} {verb} faults differently from {name_some(usual)} ({detector})"
+
+
+def _advise(column: Column, results: Results) -> str:
+    """Say how to give all cells the same timing, without asking for what already ran."""
+    detections = [cell.detection for cell in column.values()]
+    flags = [flag for detection in detections for flag in _list_flags(detection)]
+    steps = []
+    if any(it.words == PERFECT_DETECTOR for it in detections):
+        if _repeats_with_heartbeats(results.whole):
+            steps.append("see the trials with heartbeats")
+        else:
+            flags.insert(0, "--detector heartbeat")
+    if any(it.timing and not all(_compare_with_default(it)) for it in detections):
+        steps.append("leave the detector its default period and timeout")
+    if flags:
+        steps.append(f"use {' '.join(dict.fromkeys(flags))}")
     if own := name_some([name for name, cell in column.items() if _needs_editing(cell)]):
         steps.append(f"give {own} a heartbeat every δ and a timeout of 5δ")
-    advice = ", and ".join(steps) or "give them the same --delta"
-    return f"{difference}; to compare their times, {advice}."
+    return ", and ".join(steps) or "give them the same --delta"
+
+
+def _repeats_with_heartbeats(results: Results) -> bool:
+    """Return whether each fault that a perfect detector reported also ran with heartbeats."""
+    faulty = [it for it in map(results.conditions, results.faults) if not it.is_first]
+    return {it.fault for it in faulty} == {it.fault for it in faulty if it.beats}
 
 
 def _compare_with_default(detection: Detection) -> tuple[bool, bool]:
@@ -101,10 +119,8 @@ def _compare_with_default(detection: Detection) -> tuple[bool, bool]:
 
 
 def _list_flags(detection: Detection) -> Iterator[str]:
-    """Yield the flags that give a cell the default timing, which holds at any δ."""
+    """Yield the flags that give own heartbeats the default timing, which holds at any δ."""
     has_period, has_timeout = _compare_with_default(detection)
-    if not detection.owner and not (has_period and has_timeout):
-        yield "--detector heartbeat"
     if known := ALGORITHMS.get(detection.owner):
         for name in known.parameters:
             if name in PERIOD_PARAMETERS and not has_period:

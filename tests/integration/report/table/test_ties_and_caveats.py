@@ -13,6 +13,7 @@ from bench.report.data.load import load_results
 from bench.report.data.measures import DOWNTIME, FAILOVER, HOPS, LATENCY, MESSAGES, Caveat, Measure
 from bench.report.html_report import build_report
 from bench.report.markdown_summary import list_markdown_parts
+from bench.report.table.caveats import list_caveats
 from bench.report.table.overview import make_overview
 from bench.report.table.sections import list_sections
 from bench.report.table.sheets import default_sheet, list_sheets
@@ -190,3 +191,18 @@ def test_growth_is_the_theorems_for_the_initiators_that_ran(tmp_path, options, o
 def test_links_have_no_delay_by_default_if_cores_are_simulated(tmp_path, options, delay):
     run = api.run(algorithms="ring", engine="simulate", nodes=3, faults="none", trials=1, out=tmp_path / "a", **options)
     assert f"; link delay {delay};" in api.table(run, "messages").attrs["caption"]
+
+
+@pytest.mark.parametrize(
+    ("detector", "advice"),
+    [
+        ("perfect", "use --detector heartbeat"),
+        ("perfect,heartbeat", "see the trials with heartbeats"),
+        ("heartbeat:timeout=100ms", "leave the detector its default period and timeout"),
+    ],
+)
+def test_no_advice_asks_for_a_detector_that_ran(tmp_path, detector, advice):
+    options = {"profile": "default", "algorithms": "bully,raft", "faults": "leader-crash", "trials": 1}
+    sheet = simulate(tmp_path, **options, detector=detector)
+    (caveat,) = list_caveats(sheet.results, [it.columns[DOWNTIME] for it in sheet.sections])
+    assert caveat.endswith(f"to compare their times, {advice}.")
