@@ -14,7 +14,7 @@ from bench.errors import BadInputError
 from bench.report.data.load import load_results
 from bench.report.markdown_summary import format_grid
 from bench.report.plots.drawing.layout import PANEL, ReportFigure, Size, make_figure
-from bench.report.plots.drawing.page_figure import plot_table
+from bench.report.plots.drawing.page_figure import MAX_PANELS, plot_table, split_by_topology
 from bench.report.plots.drawing.panel import Look
 from bench.report.plots.drawing.plain_figure import (
     fill_figure,
@@ -81,14 +81,30 @@ def parse_where(text: str) -> dict[str, list[str]]:
 def export(
     runs: Sequence[Path], question: Question, paths: Iterable[Path], size: Size | None
 ) -> str:
-    """Answer a question in files that `check_export` has accepted, and return the caption."""
+    """Answer a question in files that `check_export` has accepted, and return the caption.
+
+    That describes the plot, if there is one: it may have fewer panels than a table.
+    """
     table = query(load_results(*runs), question)
+    described = table
     for path in paths:
         if path.suffix in PLOT_SUFFIXES:
             save_figure(_plot(table, question.kind, size), path)
+            described = _select_drawn(table, question.kind, size)
         else:
             replace_file(path, _format_table(table, path).encode())
-    return format_whole_caption(table.as_distribution() if question.kind == CDF else table)
+    return format_whole_caption(described)
+
+
+def _select_drawn(table: AxisTable, kind: str, size: Size | None) -> AxisTable:
+    """Return the part of a table that `_plot` draws."""
+    if kind == CDF:
+        return table.as_distribution()
+    varied = drop_single_values(table)
+    if size is not None:
+        return varied
+    parts = [part for panel in varied.panels for part in split_by_topology(varied, panel)]
+    return varied if len(parts) <= MAX_PANELS else varied.keep(parts[:MAX_PANELS])
 
 
 def _plot(table: AxisTable, kind: str, size: Size | None) -> Figure:

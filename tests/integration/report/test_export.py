@@ -11,7 +11,10 @@ from bench.report.export import parse_where
 from bench.report.plots.paper import write_paper
 from tests.helpers.commands import bench
 from tests.helpers.fake_runs import lossy, write_run
+from tests.helpers.in_process import succeed
 from tests.helpers.needs import need
+from tests.helpers.written_runs import FAILED as FAILED_TRIAL
+from tests.helpers.written_runs import run_of, trials
 
 FAILED = "Ring 10 of 20"
 
@@ -75,3 +78,13 @@ def test_the_exports_compile_and_fit_a_column(folder):
     done = subprocess.run(command, cwd=paper, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout[-2000:]
     assert "Overfull" not in done.stdout
+
+
+@pytest.mark.parametrize("size", [(), ("--size", "6x4")])
+def test_the_caption_of_a_plot_leaves_out_the_panels_that_it_does_not_draw(tmp_path, size):
+    lossy_ring = trials("ring", n=5, fault="loss:0.2", **FAILED_TRIAL)
+    run_of(tmp_path / "run", trials("bully", n=[3, 5]), lossy_ring)
+    choice = ("--measure", "messages", "--by", "n", *size)
+    assert "Ring" not in succeed("report", str(tmp_path / "run"), f"--export={tmp_path}/a.svg", *choice).stdout
+    assert "Ring" not in (tmp_path / "a.svg").read_text()
+    assert "Ring 1 of 1" in succeed("report", str(tmp_path / "run"), f"--export={tmp_path}/a.md", *choice).stdout
