@@ -26,7 +26,7 @@ from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import read_fraction
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import fault_title
-from bench.trial.network.latency import seconds
+from bench.trial.network.latency import read_mean_delay, seconds, sort_latencies
 from bench.trial.parameter_units import join_parameters, normalize_value, split_parameters
 
 Value = float | str
@@ -56,6 +56,8 @@ class Axis(NamedTuple):
     unit: str = ""  # `ms`, `%` for a fraction, or an empty string
     is_parameter: bool = False  # of an algorithm; any other option is the same for all
     is_added: bool = False  # whether its link fault comes on top of another of the same kind
+    # Of a sweep of one kind of random link delay: each as it was given, and its mean (ms)
+    distributions: tuple[tuple[str, float], ...] = ()
 
     @property
     def words(self) -> str:
@@ -65,6 +67,8 @@ class Axis(NamedTuple):
             return "crashed followers"
         if owner:
             return f"{owner} {TIME_WORDS.get(key, key)}"
+        if self.distributions:
+            return "mean link latency"
         if self.is_added:
             return f"further {self.name.rstrip(digits)}"
         return WORDS.get(self.name, self.name)
@@ -96,11 +100,21 @@ class Axis(NamedTuple):
         """Format a value with the name of the option, as in `loss 5%`."""
         if self.name == "fault":
             return fault_title(str(value))
+        if self.distributions:
+            return f"{WORDS[self.name]} {self.spell(value)}"
+        if self.name.endswith(".followers"):
+            return f"{self.words} = {self.format(value)}"  # or it would read as which ones
         words = "n =" if self.name == "n" else self.words
         return f"{words} {self.format(value)}"
 
+    def spell(self, mean: Value) -> str:
+        """Return the one of its `distributions` that has this mean (ms)."""
+        return next((text for text, own in self.distributions if own == mean), self.format(mean))
+
     def parse(self, text: str) -> Value:
         """Return the value that a user means by a text; a plain number is in the axis's unit."""
+        if means := [mean for own, mean in self.distributions if own == text]:
+            return means[0]
         quantity = _read_quantity(text) if self.is_numeric else None
         return quantity.number if quantity else text
 
@@ -262,14 +276,22 @@ def _add_unit(system: str, name: str, text: str) -> str:
     return text
 
 
-def _make_axis(name: str, cells: Iterable[OptionTexts], is_asked: bool) -> Axis | None:
+def _make_axis(name: str, cells: Collection[OptionTexts], is_asked: bool) -> Axis | None:
     """Describe an option. Return None for a fault's value that is not swept: it stays in there."""
     having = [cell for cell in cells if name in cell.texts]
     is_parameter = name in having[0].parameters
     of_fault = having[0].fault.values.get(name)
     quantities = [_read_quantity(cell.texts[name]) for cell in having]
     numbers = [cell.texts | {name: number} for cell, number in zip(having, quantities, strict=True)]
-    is_swept = is_asked or name == "n" or _varies(numbers, name, (*CATEGORICAL, "n"))
+    alike = (*CATEGORICAL, "n")
+    is_swept = is_asked or name == "n" or _varies(numbers, name, alike)
+    texts = [cell.texts for cell in having]
+    if (
+        name == "latency"
+        and (is_asked or _varies(texts, name, alike))
+        and (means := _read_means(cells))
+    ):
+        return Axis(name, True, "ms", distributions=means)
     if name in CATEGORICAL or not all(quantities) or not is_swept:
         return None if of_fault else Axis(name, is_parameter=is_parameter)
 
@@ -279,6 +301,17 @@ def _make_axis(name: str, cells: Iterable[OptionTexts], is_asked: bool) -> Axis 
     kind = name.rstrip(digits)  # the second loss of a trial is `loss2`
     is_added = kind in ZERO_IF_ABSENT and all(cell.fault.names.count(kind) > 1 for cell in having)
     return Axis(name, True, unit, is_parameter, is_added)
+
+
+def _read_means(cells: Iterable[OptionTexts]) -> tuple[tuple[str, float], ...]:
+    """Return the mean (ms) of each latency, if they are distributions that only it tells apart."""
+    texts = {cell.texts.get("latency", "") for cell in cells}
+    means = {text: round(1e3 * read_mean_delay(text), 9) for text in sort_latencies(texts)}
+    is_one_kind = len({text.partition(":")[:2] for text in texts}) == 1
+    are_distinct = 1 < len(set(means.values())) == len(texts)
+    if is_one_kind and are_distinct and all(map(isfinite, means.values())):
+        return tuple(means.items())
+    return ()
 
 
 def _locate(cell: OptionTexts, options: Mapping[str, Axis]) -> dict[str, Value]:
@@ -295,6 +328,8 @@ def _locate(cell: OptionTexts, options: Mapping[str, Axis]) -> dict[str, Value]:
 
 
 def _convert(text: str, axis: Axis, delta_ms: float) -> Value:
+    if axis.distributions:
+        return axis.parse(text)
     quantity = _read_quantity(text) if axis.is_numeric else None
     if quantity is None:
         return text

@@ -16,6 +16,7 @@ from bench.report.data.condition_keys import NO_DELAY, ConditionKey, Options
 from bench.report.data.grouping import mark_both_clocks, mark_measured
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS, fault_label, fault_title
+from bench.trial.network.latency import read_mean_delay
 from bench.trial.row import NEW_RULES_SCHEMA
 
 ONE_INITIATOR = "one initiator"  # in a run whose other trials have all nodes initiate
@@ -26,6 +27,7 @@ SINGLE_INITIATORS = {  # in the order of their panels
     "highest": "the highest id",
 }
 BARE_PIPES = "bare pipes"  # in a run whose other real processes have a link delay
+TIME_OPTIONS = ("latency", "delta", "horizon")
 SHUFFLED = "any followers"  # under `cut:every`
 HEADING_WORDS = {
     # These ids need not give the shortest or the longest time
@@ -106,6 +108,14 @@ class Conditions:
     def initiator_rank(self) -> int:
         """Return where its initiators stand among others: the single ones come first."""
         return [*SINGLE_INITIATORS, self.initiators].index(self.initiators)
+
+    def rank_conditions(self) -> list[tuple[str, float, str]]:
+        """Return a key that sorts its `conditions` by their words, but times by their length."""
+        times = {}
+        for option, value in self.options:
+            if option in TIME_OPTIONS and value != NO_DELAY:
+                times[describe_within_run(option, value)] = (option, read_mean_delay(value))
+        return [(*times.get(words, (words, 0.0)), words) for words in self.conditions]
 
     # -- in words --------------------------------------------------------------------------------
 
@@ -194,8 +204,11 @@ def name_detector(own: Conditions, others: Iterable[Conditions]) -> Iterator[str
     if any(it.beats != own.beats for it in rivals):
         yield "heartbeats" if own.beats else "perfect detector"
     _, _, timing = own.detector.partition(":")
-    has_other_timing = any(it.beats and it.detector != own.detector for it in rivals)
-    if timing and has_other_timing and "detector" not in dict(own.options):
+    timings = [it.detector for it in rivals if it.beats]
+    others_count = len(timings) - timings.count(own.detector)
+    # One cut among many faults names its own detector, and does not lengthen all other headings
+    stands_out = others_count > 0 and 4 * others_count >= len(timings)
+    if timing and stands_out and "detector" not in dict(own.options):
         yield describe_within_run("detector", timing)
 
 

@@ -205,7 +205,7 @@ class Results:
             return replace(own, remarks=tuple(remarks))
 
         def order(own: Conditions) -> tuple[Any, ...]:
-            details = (own.delayed_fault, own.conditions, own.beats)
+            details = (own.delayed_fault, own.rank_conditions(), own.beats)
             return own.stage, faults.index(own.fault), own.initiator_rank, details
 
         return [remark(it) for it in sorted(found, key=order)]

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 import pandas as pd
 
 from bench.report.data.condition_columns import read_conditions
-from bench.report.data.grouping import CELL_COLUMNS, is_graph
+from bench.report.data.grouping import CELL_COLUMNS, is_graph, mark_faults
 from bench.report.data.measures import MESSAGES
 from bench.report.data.results import Results
 from bench.report.narrative.clocks import VIRTUAL_MEANING, describe_clocks
@@ -27,9 +27,10 @@ from bench.trial.format_names_and_units import (
     spell_number,
 )
 from bench.trial.network.graph_families import is_random
-from bench.trial.network.latency import choose_delta
+from bench.trial.network.latency import choose_delta, is_model, sort_latencies
 
 MAX_DETECTORS = 3  # that the conditions name
+MAX_LATENCIES = 3
 GRAPH_DELAYS = "link delays of the graph"
 
 Phrases = dict[str, str]  # a phrase for each topic
@@ -110,7 +111,7 @@ def _shorten_links(conditions: Phrases) -> str:
     """Turn `link delay 20ms` into `links of 20 ms`."""
     links = conditions.get("Links", "").replace("links are pipes", "no link delay")
     links = re.sub(r"^link delay (.*?)( unless .*)?$", r"links of \1", links)
-    return re.sub(r" ([\d.]+)(m?s)$", r" \1 \2", links)
+    return re.sub(r"(?<= )([\d.]+)(m?s)(?=$|,| and | to | where )", r"\1 \2", links)
 
 
 def describe_timeout(sections: Sequence[Section]) -> str:
@@ -160,7 +161,7 @@ def _list_default_delays(conditions: pd.DataFrame, trials: pd.DataFrame) -> set[
 
 
 def _describe_links(conditions: pd.DataFrame, results: Results) -> str:
-    """Name the link delay that the trials with these conditions share, if there is one."""
+    """Name the link delays of the trials with these conditions."""
     trials = results.trials.loc[conditions.index]
     has_own_delays = (trials["link_delay"] == trials["topology"]) & is_graph(trials["topology"])
     if has_own_delays.any():
@@ -170,13 +171,25 @@ def _describe_links(conditions: pd.DataFrame, results: Results) -> str:
     latency, *other_latencies = conditions["latency"].unique()
     if latency and not other_latencies:
         return f"link delay {latency}"
+    if len(given := sort_latencies(filter(None, [latency, *other_latencies]))) > 1:
+        where = "" if all([latency, *other_latencies]) else " where a title says so"
+        return f"link delay {_name_latencies(given)}{where}"
     if results.simulated and not other_latencies:
         return f"link delay {' or '.join(sorted(_list_default_delays(conditions, results.trials)))}"
     is_shown = results.trials.index.to_series().isin(conditions.index)
     if delay := results.select(is_shown).link_delay:
         exceptions = "" if results.is_delayed[is_shown].all() else " unless a title says otherwise"
         return f"link delay {delay}{exceptions}"
-    return "" if results.simulated or results.spans_hosts else "links are pipes"
+    has_delay_fault = mark_faults(trials, lambda fault: "delay" in fault.names).any()
+    return "" if results.simulated or results.spans_hosts or has_delay_fault else "links are pipes"
+
+
+def _name_latencies(ascending: Sequence[str]) -> str:
+    """Name the link delays of a sweep: a few each, and many of one kind by their range."""
+    kinds = {text.partition(":")[0] if ":" in text else "" for text in ascending}
+    if len(ascending) > MAX_LATENCIES and len(kinds) == 1 and all(map(is_model, ascending)):
+        return f"{ascending[0]} to {ascending[-1]}"
+    return join_names(ascending)
 
 
 def _describe_shared(conditions: pd.DataFrame, results: Results) -> Iterator[tuple[str, str]]:

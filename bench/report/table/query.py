@@ -235,6 +235,10 @@ def make_frame(table: AxisTable) -> pd.DataFrame:
         row = {_name_column(axis): options.get(axis.name) for axis in axes}
         rows.append(row | _list_fields(point))
     frame = pd.DataFrame(rows)
+    for axis in axes:
+        if axis.distributions:  # beside its mean
+            means = frame[_name_column(axis)]
+            frame.insert(list(frame).index(means.name), axis.name, means.map(axis.spell))
     if "latency_ms" in frame and "delay_ms" not in frame:
         frame["delay_ms"] = frame["latency_ms"]  # its name while it was a fault on real processes
     frame.attrs["caption"] = format_whole_caption(table)

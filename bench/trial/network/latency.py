@@ -283,6 +283,19 @@ def compute_mean_delay(text: str, delta: float) -> float:
     return seconds(text)
 
 
+def sort_latencies(texts: Iterable[str]) -> list[str]:
+    """Sort latency models by their mean. Matrices, files and anything else follow, as given."""
+    return sorted(texts, key=read_mean_delay)
+
+
+def read_mean_delay(text: str) -> float:
+    """Return the mean (s) of a latency model; infinity for any other text. It reads no file."""
+    with suppress(ValueError, OverflowError):
+        if is_model(text):
+            return compute_mean_delay(text, 0.0)
+    return math.inf
+
+
 def compute_shortest_delay(text: str) -> float:
     """Return the least delay (s) of a hop under a latency model, as `make_sampler` takes it."""
     match text.split(":"):

@@ -262,6 +262,12 @@ def test_headings_say_how_columns_differ(tmp_path, profile, fault, titles):
     assert [it.title for it in make_pattern_chart(run.textbook).patterns] == titles
 
 
+def test_among_many_faults_only_the_cut_names_its_detector(tmp_path):
+    run = simulate(tmp_path, profile="default", faults="crash:f1,for=1s..5s,cut:leader-f1,for=1s")
+    named = [it.fault for it in run.textbook.list_conditions() if "detector" in it.heading]
+    assert named == ["cut:leader-f1,for=1s"]
+
+
 @pytest.mark.parametrize("fault", ["leader-crash", "cascade:2"])
 @pytest.mark.parametrize(("profile", "variant"), [("", "with a wait"), ("default", "with no wait")])
 def test_a_run_says_which_bully_it_has(tmp_path, fault, profile, variant):

@@ -8,6 +8,8 @@ from bench import api
 from bench.report.data.load import load_results
 from bench.report.data.measures import LATENCY
 from bench.report.plots.render import list_figures
+from bench.report.table.condition_phrases import format_headline
+from bench.report.table.sections import list_sections
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.terminal_summary import summary_table
 from tests import ROOT
@@ -113,3 +115,40 @@ def test_the_summary_of_make_bench_has_the_main_columns_and_three_sentences(smal
     assert heads == ["5", "nodes", "messages", "messages", "election", "latency", "downtime"]
     assert sum(row.startswith("Raft  ") for row in rows) == 1
     assert {"Election latency", "Downtime"} <= {row.partition(": ")[0] for row in str(table.caption).splitlines()}
+
+
+@pytest.mark.parametrize(
+    ("delays", "words"),
+    [
+        (["100ms", "2ms", "10ms"], "links of 2 ms, 10 ms and 100 ms"),
+        (["5ms", "1s", "2ms", "10ms"], "links of 2 ms to 1 s"),
+        (["exp:200ms", "exp:50ms", "lan", "70ms"], "links of exp:50ms, 70 ms, exp:200ms and lan"),
+        (["", "10ms", "2ms"], "links of 2 ms and 10 ms where a title says so"),
+    ],
+)
+def test_a_sweep_of_link_delays_names_them_in_ascending_order(tmp_path, delays, words):
+    rows = trials(option_latency=delays, link_delay=delays, option_ids="random")
+    run = run_of(tmp_path / "run", rows).textbook
+    assert format_headline(run, list_sections(run)).endswith(words)
+
+
+def test_links_that_a_fault_delays_are_not_said_to_have_no_delay(tmp_path):
+    run = run_of(tmp_path / "run", trials(fault=["delay:1ms", "delay:10ms"])).textbook
+    assert "no link delay" not in format_headline(run, list_sections(run))
+
+
+def test_delays_of_several_kinds_are_ordered_by_their_means(tmp_path):
+    delays = ["exp:200ms", "70ms", "uniform:1ms:9ms"]
+    run = run_of(tmp_path / "run", trials(option_latency=delays, link_delay=delays, option_ids="random"))
+    assert list(api.table(run, "messages", x="latency")["latency"]) == delays[::-1]
+
+
+def test_random_delays_of_one_kind_form_an_axis_of_their_means(tmp_path):
+    delays = ["exp:200ms", "exp:50ms", "exp:110ms"]
+    options = {"engine": "simulate", "algorithms": "ring", "nodes": 3, "faults": "none", "trials": 1}
+    run = api.run(**options, latency=delays, out=tmp_path / "run")
+    frame = api.table(run, "latency")
+    assert list(frame["latency_ms"]) == [50, 110, 200]
+    assert list(frame["latency"]) == ["exp:50ms", "exp:110ms", "exp:200ms"]
+    assert list(api.table(run, "latency", x="latency", latency=delays[:2])["latency_ms"]) == [50, 200]
+    assert api.plot(run, "latency").get_xlabel() == "mean link latency (ms)"
