@@ -27,13 +27,14 @@ class Outcome(Enum):
     SPLIT_BRAIN = "split brain"
     NO_LEADER = "no leader"
     DISAGREEMENT = "disagreement"
+    ABORTED = "aborted"
     STALE_LEADER = "stale leader"
     NOT_TESTED = "not tested"
     ONE_LEADER = "one leader"
 
     @property
     def is_failure(self) -> bool:
-        return self in (Outcome.SPLIT_BRAIN, Outcome.NO_LEADER, Outcome.DISAGREEMENT)
+        return self not in (Outcome.STALE_LEADER, Outcome.NOT_TESTED, Outcome.ONE_LEADER)
 
 
 WORST_FIRST = list(Outcome)
@@ -58,7 +59,8 @@ def classify_trials(trials: pd.DataFrame) -> "pd.Series[str]":
     rules = {
         Outcome.SPLIT_BRAIN: shares_term | (has_two & (kept_quorum | ~trials["has_quorum"])),
         Outcome.NO_LEADER: ~mark_served(trials) | trials["livelock"].isin([True]),
-        Outcome.DISAGREEMENT: ~trials["elected"],
+        Outcome.DISAGREEMENT: ~trials["elected"] & ~mark_aborted(trials),
+        Outcome.ABORTED: ~trials["elected"],
         Outcome.STALE_LEADER: has_two,
         Outcome.NOT_TESTED: trials["overlap_anywhere"].isna() | had_no_effect,
     }
@@ -97,6 +99,11 @@ def mark_served(trials: pd.DataFrame) -> "pd.Series[bool]":
     is_divided = ~trials["real"] & (trials["verdict"] == TrialVerdict.SPLIT)
     stored = trials["serves_at_end"].astype("boolean")
     return stored.fillna(trials["elected"] | is_divided).astype(bool)
+
+
+def mark_aborted(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials that a guard or an error stopped, whether or not their nodes agreed."""
+    return ~trials["elected"] & ((trials["guard"] != "") | (trials["stop"] == StopReason.ERROR))
 
 
 def mark_unreached(trials: pd.DataFrame) -> "pd.Series[bool]":

@@ -7,7 +7,7 @@ import pandas as pd
 
 from bench.report.data.classification import WORST_FIRST as WORST_FIRST
 from bench.report.data.classification import Outcome as Outcome
-from bench.report.data.classification import mark_outcome, mark_served
+from bench.report.data.classification import mark_aborted, mark_outcome, mark_served
 from bench.report.data.results import Results
 from bench.trial.execution_record import TrialVerdict
 from bench.trial.format_names_and_units import format_ms, format_time, format_whole_ms, link_delay
@@ -19,6 +19,8 @@ MEANINGS = {
     Outcome.SPLIT_BRAIN: "two leaders that can both act, however briefly",
     Outcome.NO_LEADER: "the trial ended without a stable leader that a majority follows",
     Outcome.DISAGREEMENT: "a leader was elected, but the trial ended before all settled on it",
+    Outcome.ABORTED: "a leader was elected, but an error or the limit on messages and timers "
+    "stopped the trial",
     Outcome.STALE_LEADER: "an old leader beside a new one; the algorithm declares that it cannot "
     "commit without a majority",
     Outcome.NOT_TESTED: "the fault was not injected or ended too soon, or the clocks cannot tell",
@@ -43,6 +45,8 @@ class Ending(NamedTuple):
     lacks_majority: bool = False  # whether half of the nodes or more were down in some trial
     lasting: int = 0  # trials that still had two leaders when they ended
     has_slow_links: bool = False
+    awaits_quorum: bool = False  # whether every trial left too few nodes for its quorum
+    aborted: int = 0  # trials, like `disagreements`
 
     def format_ms(self, seconds: float) -> str:
         """Format a time of its trials in ms, with the digits that mean something on their links."""
@@ -55,6 +59,7 @@ class Ending(NamedTuple):
             Outcome.NO_LEADER.value: self.leaderless,
             "livelock": self.livelocks,
             Outcome.DISAGREEMENT.value: self.disagreements,
+            Outcome.ABORTED.value: self.aborted,
         }
         if self.outcome is Outcome.SPLIT_BRAIN:
             counts[self.outcome.value] = self.affected
@@ -166,6 +171,7 @@ def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
     is_split = mark_outcome(valid, Outcome.SPLIT_BRAIN)
     is_served = mark_served(valid)
     is_unstable = valid["livelock"].isin([True])
+    is_unsettled = is_served & ~valid["elected"] & ~is_unstable
     # A real system has one outcome a cell, and one that ends with two leaders has no disagreement
     is_timed = (places == worst).where(valid["real"], mark_two_leaders(valid))
     # A cell that never had two leaders had them for 0 ms, if that was measured
@@ -177,11 +183,13 @@ def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
         "overlap": valid["overlap_anywhere"].where(is_timed),
         "leaderless": ~is_served & ~(valid["real"] & is_split),
         "livelocks": is_unstable,
-        "disagreements": is_served & ~valid["elected"] & ~is_unstable,
+        "disagreements": is_unsettled & ~mark_aborted(valid),
+        "aborted": is_unsettled & mark_aborted(valid),
         "stale": is_timed & ((valid["overlap_anywhere"] > 0) | mark_lasting(valid)),
         "no_majority": valid["no_majority"],
         "lasting": mark_lasting(valid) & ~valid["real"],
         "slow_links": mark_slow_links(valid),
+        "awaits_quorum": ~is_served & valid["has_quorum"] & valid["no_quorum"].isin([True]),
     }
     found = (
         pd.DataFrame(marks)
@@ -200,6 +208,8 @@ def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
             lacks_majority=("no_majority", "any"),
             lasting=("lasting", "sum"),
             has_slow_links=("slow_links", "all"),
+            awaits_quorum=("awaits_quorum", "all"),
+            aborted=("aborted", "sum"),
         )
     )
     rows = found.itertuples(name=None)

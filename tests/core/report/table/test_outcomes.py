@@ -22,6 +22,14 @@ CASES = [
     ("bully", {"verdict": ["elected", "split"]}, "disagreement in 1 of 2"),
     ("bully", {"verdict": ["elected", "split"], "serves_at_end": [True, False]}, "no leader in 1 of 2"),
     ("bully", {"verdict": "unknown", "serves_at_end": True}, "disagreement"),
+    (
+        "bully",
+        {"verdict": "unknown", "serves_at_end": True, "guard": ["", "9 events"]},
+        "disagreement in 1 of 2, aborted in 1 of 2",
+    ),
+    ("bully", {"verdict": "unknown", "serves_at_end": True, "stop": "horizon", "guard": "9 events"}, "aborted"),
+    ("bully", {"verdict": "unknown", "serves_at_end": True, "stop": "error"}, "aborted"),
+    ("bully", {"verdict": "unknown", "serves_at_end": False, "stop": "horizon", "guard": "9 events"}, "no leader"),
     ("raft", {"serves_at_end": False}, "no leader"),
     (
         "raft",
@@ -78,3 +86,10 @@ def test_an_ending_counts_valid_trials_and_times_the_affected_ones(tmp_path):
 def test_a_livelock_is_no_leader_although_one_leads_at_the_end(tmp_path):
     run = run_of(tmp_path / "run", trials(livelock=[True, False]))
     assert list(run.trials["outcome"]) == ["no leader", "one leader"]
+
+
+def test_a_storm_that_a_guard_stopped_is_a_failure_but_no_disagreement(tmp_path):
+    storm = trials(verdict="unknown", stop="horizon", guard="9 events", serves_at_end=True)
+    (outcome,) = run_of(tmp_path / "run", storm).trials["outcome"]
+    assert outcome == "aborted"
+    assert Outcome(outcome).is_failure
