@@ -154,6 +154,8 @@ def describe_failures(table: AxisTable) -> Iterator[str]:
         yield f"Trials with a stale leader: {stale}."
     if unstable := _list_failures(table, lambda ending: ending.livelocks):
         yield f"Trials with a livelock, in which no leader was stable: {unstable}."
+    if untested := _list_failures(table, lambda ending: 0 if ending.is_tested else ending.trials):
+        yield f"Trials that did not test for split brain: {untested}."
     points = [point for panel in table.panels for point in panel.points]
     if any(point.has_failures and not point.cell.trials for point in points):
         yield f"Where most trials failed, there is no {_name_statistic(table)}."

@@ -34,6 +34,7 @@ from bench.report.plots.drawing.panel import (
     LEADERLESS,
     MANY_DOTS,
     MAX_DOTS,
+    UNTESTED,
     Look,
     compare_curves,
     draw_panel,
@@ -68,6 +69,7 @@ MAX_LINES = 8  # of a panel; more are split by topology
 MAX_PANELS = 24
 MARKS = {
     HOLLOW: "Hollow marker: some trials had two leaders, or no agreed one.",
+    UNTESTED: f"?: {UNTESTED}, as when the fault ended too soon.",
     **{cross: f"×: {cross}." for cross in (CROSS, LEADERLESS)},
 }
 OLDER_RUN = {"alpha": 0.3, "linewidth": 5, "marker": "o", "markersize": 9, "markeredgewidth": 0}
@@ -100,7 +102,8 @@ def label_with_value(panel: Panel, curve: Curve) -> str:
     """Label a line with its algorithm and its last value."""
     last = curve.points[-1]
     if is_crossed(last):
-        return f"{curve.label} fails"
+        # To wait for a majority is what such an algorithm must do
+        return curve.label + (": no quorum" if last.cell.ending.awaits_quorum else " fails")
     cells = [point.cell for point in curve.points if point.cell.has_value] or [last.cell]
     unit = "%" if panel.measure.is_fraction else ""
     remark = " (not swept)" if curve.is_level else ""

@@ -2,13 +2,18 @@
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import pairwise
 from textwrap import fill
 from typing import Any, NamedTuple
 
 import matplotlib as mpl
 import numpy as np
 from matplotlib.axes import Axes
+from matplotlib.collections import LineCollection
+from matplotlib.font_manager import FontProperties
 from matplotlib.lines import Line2D
+from matplotlib.path import Path
+from matplotlib.textpath import TextPath
 from matplotlib.transforms import ScaledTranslation
 
 from bench.report.data.grouping import Values
@@ -40,11 +45,13 @@ LOG_BESIDE_LINEAR = 30
 MAX_DOTS = 200  # trials in a row; more would only make the file larger
 MANY_DOTS = f"Of more than {MAX_DOTS} trials, the dots are evenly spaced ranks."
 MIN_HOLLOW_SIZE = 5  # points; a smaller marker would look filled
+MIN_QUESTION_SIZE = 9  # points
 SAME = 0.03  # the relative difference below which two curves look like one
 STRIPE = 6  # points of each colour, where curves lie on one another
 GOLDEN_RATIO = (1 + 5**0.5) / 2
 HOLLOW = "some trials failed"
 CROSS = "most trials failed"
+UNTESTED = "not tested for split brain"
 LEADERLESS = "too many trials ended without a leader"
 
 
@@ -157,6 +164,11 @@ def _is_hollow(point: Point) -> bool:
     return (point.has_failures or point.cell.ending.stale > 0) and point.cell.has_value
 
 
+def _is_untested(point: Point) -> bool:
+    """Return whether no trial of a point could have shown the failure that a hollow one has."""
+    return point.cell.has_value and not point.cell.ending.is_tested
+
+
 def _scale(point: Point) -> tuple[float, float, float]:
     cell = point.cell
     factor = cell.measure.scale
@@ -174,6 +186,8 @@ def list_failure_handles(panels: Sequence[Panel]) -> list[Line2D]:
     handles = []
     if any(map(_is_hollow, points)):
         handles.append(Line2D([], [], marker="o", label=HOLLOW, **mark))
+    if any(map(_is_untested, points)):
+        handles.append(Line2D([], [], label=UNTESTED, color=GREY, **_style_question_mark()))
     # A row of trials shows those that it has, in place of a cross
     summed = [it for own in panels for it in own.points if not len(list_trials(own, it))]
     if crossed := [point.cell for point in summed if points and is_crossed(point)]:
@@ -199,10 +213,13 @@ def _draw_lines(axes: Axes, panel: Panel, look: Look) -> None:
         # Only the picture shifts: the data of a line stay those of the table
         inches = step * (place - (count - 1) / 2)
         shift = ScaledTranslation(inches, 0, axes.figure.dpi_scale_trans)
-        if curve.is_level:
+        if is_level := curve.is_level:
             curve = curve._replace(points=[curve.points[0]._replace(x=x) for x in panel.x_values])
             style = style._replace(marker="", line="dotted" if curve.is_default else style.line)
-        _draw_curve(axes, curve, style, axes.transData + shift if is_shifted else axes.transData)
+        transform = axes.transData + shift if is_shifted else axes.transData
+        _draw_curve(axes, curve, style, transform)
+        if look.is_on_page and not is_level:
+            _fill_stripes(axes, curve, panel.curves[:place], _ink(curve, style, transform))
         if failed := [point.x for point in curve.points if is_crossed(point)]:
             top = axes.get_xaxis_transform() + shift
             _draw_crosses(axes, failed, [FAILED_HEIGHT] * len(failed), _ink(curve, style, top))
@@ -243,6 +260,22 @@ def _choose_stripes(curves: Sequence[Curve], place: int) -> Any:
     return 0, (stripe * (1 + sum(are_alike[place + 1 :])), stripe * below)
 
 
+def _fill_stripes(axes: Axes, curve: Curve, below: Sequence[Curve], ink: Mapping[str, Any]) -> None:
+    """Draw a striped curve solid where it leaves those `below`, since that is what matters."""
+    alike = [other for other in below if compare_curves(curve, other) > 0.5]
+    if not alike:
+        return
+    pieces = []
+    for ends in pairwise(curve.points):
+        piece = curve._replace(points=list(ends))
+        has_values = all(point.cell.has_value for point in ends)
+        if has_values and all(compare_curves(piece, other) < 1 for other in alike):
+            pieces.append([(float(point.x or 0), _scale(point)[0]) for point in ends])
+    if pieces:
+        width = mpl.rcParams["lines.linewidth"] * line_weight(curve.name)
+        axes.add_collection(LineCollection(pieces, linewidth=width, **ink), autolim=False)
+
+
 def _draw_curve(axes: Axes, curve: Curve, style: Style, transform: Any) -> None:
     x = np.array([point.x for point in curve.points])
     values, lows, highs = np.array([*map(_scale, curve.points)]).T
@@ -256,6 +289,28 @@ def _draw_curve(axes: Axes, curve: Curve, style: Style, transform: Any) -> None:
         hollow: Any = {"linestyle": "none", "markerfacecolor": axes.get_facecolor()}
         hollow["markersize"] = max(MIN_HOLLOW_SIZE, mpl.rcParams["lines.markersize"])
         axes.plot(x[is_hollow], values[is_hollow], marker=style.marker or "o", **hollow, **ink)
+    is_untested = np.array([*map(_is_untested, curve.points)])
+    if is_untested.any():
+        _draw_question_marks(axes, x[is_untested], values[is_untested], ink)
+
+
+def _draw_question_marks(axes: Axes, x: Any, y: Any, ink: Mapping[str, Any]) -> None:
+    """Cover the markers of some points with question marks."""
+    mark: Any = {**_style_question_mark(), "clip_on": False, **ink}
+    axes.plot(x, y, **mark | {"marker": "o", "markerfacecolor": axes.get_facecolor()})
+    axes.plot(x, y, **mark)
+
+
+def _style_question_mark() -> dict[str, Any]:
+    """Return the arguments of such a marker. It is a path, since the figures have no math text."""
+    glyph = TextPath((0, 0), "?", prop=FontProperties(weight="bold"))
+    centre = glyph.get_extents().get_points().mean(axis=0)
+    return {
+        "marker": Path(glyph.vertices - centre, glyph.codes),
+        "markersize": max(MIN_QUESTION_SIZE, mpl.rcParams["lines.markersize"]),
+        "markeredgewidth": 0,
+        "linestyle": "none",
+    }
 
 
 def _ink(curve: Curve, style: Style, transform: Any) -> dict[str, Any]:
@@ -347,6 +402,8 @@ def _draw_dots(axes: Axes, panel: Panel, look: Look) -> list[float]:
             axes.annotate(cell.text, (np.fmax(value, high), row), **beside)
         axes.hlines(row, low, high, **ink)
         axes.plot([value], [row], label=label, clip_on=False, **dot, **ink)
+        if _is_untested(point):
+            _draw_question_marks(axes, [value], [row], ink)
         if look.is_on_page:
             add_tooltips(axes, [value], [row], [_describe(panel, curve, point)], curve.name)
     return positions

@@ -60,7 +60,9 @@ COLOURS = (
 # Reserved for user-defined algorithms, which are what a reader looks for
 USER_COLOURS = ("#F0047F", "#7F3FFF", "#7A9A01")
 MARKERS = ("o", "s", "^", "D", "v", "p", "<", ">", "d", "h", "*", "P")
-OTHER_MARKERS = ("X", "8", "H")  # of algorithms that are not in the catalogue
+SIX_POINTED_STAR = (6, 1, 0)
+# Of algorithms that are not in the catalogue. None is a cross, which marks failed trials
+OTHER_MARKERS: tuple[Any, ...] = (SIX_POINTED_STAR, "8", "H")
 # One for each lap round the colours
 LINE_STYLES: tuple[Any, ...] = (
     "solid",
@@ -74,6 +76,7 @@ OUTCOME_COLOURS = {
     Outcome.SPLIT_BRAIN: "#C3ACEE",
     Outcome.NO_LEADER: "#D5D9E2",
     Outcome.DISAGREEMENT: "#D3E6F5",
+    Outcome.ABORTED: "#E8DCD0",
     Outcome.STALE_LEADER: "#FCEDBF",
     Outcome.NOT_TESTED: "#F3F4F6",
     Outcome.ONE_LEADER: "#DFF1E5",
@@ -87,7 +90,7 @@ class Style(NamedTuple):
     """The look of an algorithm, the same in every figure."""
 
     colour: str
-    marker: str
+    marker: Any
     line: Any
 
 
