@@ -17,6 +17,8 @@ from bench.trial.network.latency import collect_measurements, get_given_graph, r
 from bench.trial.properties import choose_values, format_properties, parse_properties
 from bench.trial.scenario import Scenario, check_ids, choose_initiators, find_algorithm, trial_seed
 
+MAX_STRATA = 1024  # of the ranks of spread initiators; their order is a table in memory
+
 
 # The place of a trial in its grid has so many coordinates
 def make_grid_scenario(  # noqa: PLR0913
@@ -133,11 +135,12 @@ def spread_rank(rep: int, trials: int, live: int) -> int:
     The ranks are divided into a stratum for each of a cell's `trials`, which takes its midpoint.
     A run that goes on beyond them takes other points of the same strata.
     """
-    again, within = divmod(rep, trials)
-    stratum = _order_strata(trials)[within]
+    strata = min(trials, MAX_STRATA)
+    again, within = divmod(rep, strata)
+    stratum = _order_strata(strata)[within]
     # The upper half mirrors the lower one, so that rounding does not move the mean rank
-    lower = min(stratum, trials - 1 - stratum)
-    rank, rest = divmod((lower + even_phase(again)) * live, trials)
+    lower = min(stratum, strata - 1 - stratum)
+    rank, rest = divmod((lower + even_phase(again)) * live, strata)
     # A point between two ranks takes each in turn, so that rounding does not narrow their spread
     if rest == 0 and (lower + again) % 2:
         rank -= 1
@@ -145,9 +148,9 @@ def spread_rank(rep: int, trials: int, live: int) -> int:
 
 
 @lru_cache(maxsize=16)
-def _order_strata(trials: int) -> dict[int, int]:
+def _order_strata(count: int) -> dict[int, int]:
     """Return the stratum of each repetition, so that a run that stops early has an even spread."""
-    return {rep: stratum for stratum, rep in enumerate(sorted(range(trials), key=even_phase))}
+    return {rep: stratum for stratum, rep in enumerate(sorted(range(count), key=even_phase))}
 
 
 def quorum_at_risk(scenario: Scenario) -> int | msgspec.UnsetType:
