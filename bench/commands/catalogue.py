@@ -11,6 +11,7 @@ from algorithms import ALGORITHMS
 from algorithms.model import Bounds
 from bench._support.text_tables import as_markdown, print_table
 from bench.runs.engine_registry import ENGINES, get_engine
+from bench.runs.plan.value_sweep import expand_faults
 from bench.runs.profiles import PROFILES, list_profiles, read_profile
 from bench.trial.faults.catalogue import FAULTS, list_forms
 from bench.trial.faults.parser import parse_faults
@@ -177,7 +178,7 @@ def describe_profile(name: str) -> dict[str, Any]:
     kinds = list[str]()
     for grid in (options, *(options | more for more in options.get("also", []))):
         sizes.update(grid["nodes"])
-        for plan in parse_faults(grid["faults"]):
+        for plan in parse_faults(expand_faults(grid["faults"])):
             kinds += [fault.name for fault in plan]
     comment, _, _ = (PROFILES / f"{name}.toml").read_text(encoding="utf-8").partition("\n")
     return {
