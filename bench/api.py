@@ -286,7 +286,8 @@ def table(
 ) -> pd.DataFrame:
     """Return a measure against an axis as a data frame, with a row for each cell.
 
-    The frame has a column for each axis; that of a duration ends in `_ms`. Then come `measure`,
+    The frame has a column for each axis; that of a duration ends in `_ms`. Random link delays have
+    `latency` as given, and their mean in `latency_ms`. Then come `measure`,
     its `value` with the 95% interval from `low` to `high`, their `unit`, the messages by the
     `theorem`, the valid `trials`, how many of them `elected` one leader, their `outcome`, the
     `caveat` that keeps the value from being ranked, and the median time with two leaders,
@@ -327,7 +328,8 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
     """Draw what `table` returns, in the style of your `rcParams`, and return the first axes.
 
     A numeric axis gives a labelled line for each algorithm, and any other a dot plot. A marker is
-    hollow if some of its trials failed, and a cross stands for a cell in which most did.
+    hollow if some of its trials failed, and a cross stands for a cell in which most did. A question
+    mark stands for a cell that did not test for split brain.
 
     Parameters:
         results, measure, x, statistic, where: as in `table`.
