@@ -68,10 +68,13 @@ def save_figure(figure: Figure, path: Path, crop: Bbox | None = None) -> None:
     if path.suffix == ".pdf":
         dated = ["CreationDate", "Creator", "Producer"]
     options: dict[str, Any] = {"metadata": dict.fromkeys(dated), "dpi": 150}
+    style = FIGURE_STYLE
     if path.suffix == ".png":
         options["pil_kwargs"] = {"compress_level": 3}  # takes two thirds of the time of the usual 6
+        # At this resolution letters are sharp without hinting, which took a quarter of the time
+        style = FIGURE_STYLE | {"text.hinting": "none"}
     drawn = BytesIO()
-    with mpl.rc_context(FIGURE_STYLE), collect_missing_glyphs() as missing:
+    with mpl.rc_context(style), collect_missing_glyphs() as missing:
         show_controls(figure)
         figure.savefig(drawn, format=path.suffix[1:], bbox_inches=crop, **options)
     replace_file(path, drawn.getvalue())
