@@ -240,7 +240,7 @@ class FaultSpec:
         added = (action.faults for action in self.actions if isinstance(action, Degrade))
         return any(faults.loss or faults.spikes for faults in added)
 
-    @property
+    @cached_property
     def disables_target(self) -> bool:
         """Return whether a node that it hits could not serve as the leader."""
         return any(map(_disables, self.actions))
