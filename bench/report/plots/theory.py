@@ -7,11 +7,12 @@ from functools import partial
 from operator import attrgetter
 
 import numpy as np
+import pandas as pd
 from matplotlib.figure import Figure
 
 from bench.report.data.grouping import Variant
 from bench.report.data.measures import MESSAGES
-from bench.report.data.results import Results
+from bench.report.data.results import Results, once
 from bench.report.data.statistic import MEAN
 from bench.report.data.theory_bounds import lower_bounds, predict_messages
 from bench.report.plots.drawing.page_figure import THEOREM, Guide, plot_table
@@ -35,7 +36,7 @@ def plot_bounds_by_n(results: Results) -> Figure:
     guides = partial(_list_guides, results)
     figure = plot_table(table, title, "", partial(_label, results), guides, is_small=is_small)
     # Without any guide, it only repeats the messages by size
-    is_repetition = not any(guide for panel in table.panels for guide in guides(panel))
+    is_repetition = not any(True for panel in table.panels for _ in guides(panel))
     figure.panel_infos = [it._replace(coincides=is_repetition) for it in figure.panel_infos]
     return figure
 
@@ -63,7 +64,7 @@ def _list_guides(results: Results, panel: Panel) -> Iterator[Guide]:
     sizes = sorted({*ran, *(round(n) for n in np.geomspace(ran[0], ran[-1], 40))})
     conditions = panel.sections[0].conditions
     for curve in panel.curves:
-        cases = predict_messages(results, curve.name, conditions.name, sizes).dropna(axis="columns")
+        cases = _predict(results, curve.name, conditions.name, tuple(sizes))
         if cases.empty:
             continue
         for case, counts in cases.items():
@@ -79,6 +80,11 @@ def _list_guides(results: Results, panel: Panel) -> Iterator[Guide]:
     for bound in lower_bounds(results, conditions.name, [curve.name for curve in panel.curves]):
         if shown := [n for n in sizes if bound.value(n - dead) > 0]:
             yield Guide("", shown, [bound.value(n - dead) for n in shown], LOWER_BOUND, bound.text)
+
+
+@once
+def _predict(results: Results, name: str, fault: str, sizes: tuple[int, ...]) -> pd.DataFrame:
+    return predict_messages(results, name, fault, sizes).dropna(axis="columns")
 
 
 def _label(results: Results, panel: Panel, curve: Curve) -> str:
