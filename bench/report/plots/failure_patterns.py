@@ -168,7 +168,7 @@ def _describe_row(chart: PatternChart, row: Property) -> str:
         "; red: split brain": Mark.TWO_LEADERS in marks,
         "; hollow: a stale leader": Mark.STALE_LEADER in marks,
         f", or {Mark.UNSTABLE.value}": Mark.UNSTABLE in marks,
-        f"; black: {Mark.NO_QUORUM.value}": Mark.NO_QUORUM in marks and row is Property.TERMINATION,
+        "; not red: no majority is left": Mark.NO_QUORUM in marks and row is Property.TERMINATION,
     }
     return measures[row] + "".join(text for text, is_due in additions.items() if is_due)
 

@@ -198,7 +198,7 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         kind=plot_bounds_by_n,
         place=Place.GROWTH,
         caption="Markers: measured means. Pale: the theorem's mean. Dashed: its best and worst "
-        "case. Dotted: lower bounds. A theorem applies only with the default parameters.",
+        "case. Dotted: lower bounds.",
     ),
     FigureSpec(
         "latency_by_share",

@@ -4,7 +4,6 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator
 from functools import partial
-from operator import attrgetter
 
 import numpy as np
 import pandas as pd
@@ -19,6 +18,7 @@ from bench.report.plots.drawing.page_figure import THEOREM, Guide, plot_table
 from bench.report.plots.drawing.style import DASHED
 from bench.report.table.by_axis import Curve, Panel, tabulate
 from bench.trial.faults.spec import read_fault
+from bench.trial.format_names_and_units import join_names
 
 BROAD = {"linewidth": 4, "alpha": 0.25}
 EXTREME = {"linewidth": 0.7, "linestyle": DASHED, "alpha": 0.6}
@@ -29,24 +29,27 @@ def plot_bounds_by_n(results: Results) -> Figure:
     """Plot messages against n with the theorems' curves and lower bounds, by algorithm."""
     x = "n" if results.trials["n"].nunique() > 1 else "algorithm"
     table = tabulate(results, [MESSAGES], x, MEAN)
-    is_small = any(panel.has_lines for panel in table.panels)
-    if is_small:
-        table = table.keep(_split_by_algorithm(results, table.panels))
+    small = _split_by_algorithm(results, table.panels)
+    shown = table.keep(small or table.panels)
     title = "Messages, theorems and lower bounds"
     guides = partial(_list_guides, results)
-    figure = plot_table(table, title, "", partial(_label, results), guides, is_small=is_small)
+    figure = plot_table(shown, title, "", partial(_label, results), guides, is_small=bool(small))
+    proven = {guide.name for panel in shown.panels for guide in guides(panel)}
+    if others := [results.variant(name).label for name in table.names if name not in proven]:
+        figure.notes.append(f"No theorem gives the count for these settings of {join_names(others)}.")
     # Without any guide, it only repeats the messages by size
-    is_repetition = not any(True for panel in table.panels for _ in guides(panel))
-    figure.panel_infos = [it._replace(coincides=is_repetition) for it in figure.panel_infos]
+    figure.panel_infos = [it._replace(coincides=not proven) for it in figure.panel_infos]
     return figure
 
 
 def _split_by_algorithm(results: Results, panels: list[Panel]) -> list[Panel]:
-    """Give each algorithm a panel for every pattern with a theorem, or else for one pattern."""
+    """Give each algorithm a panel for every pattern with a theorem, or else one with its bounds."""
     by_name = defaultdict[str, list[Panel]](list)
-    for panel in filter(attrgetter("has_lines"), panels):
+    for panel in panels:
         for curve in panel.curves:
-            by_name[curve.name].append(panel._replace(curves=[curve]))
+            alone = panel._replace(curves=[curve])
+            if alone.has_lines and list(_list_guides(results, alone)):
+                by_name[curve.name].append(alone)
 
     def has_theorem(panel: Panel) -> bool:
         return any(guide.name for guide in _list_guides(results, panel))
@@ -56,7 +59,7 @@ def _split_by_algorithm(results: Results, panels: list[Panel]) -> list[Panel]:
         # Most lower bounds are for elections that all nodes start
         usual = min(own, key=lambda it: it.sections[0].conditions.initiators != "all")
         chosen += [*filter(has_theorem, own)] or [usual]
-    return [panel for panel in chosen if panel.has_lines]
+    return chosen
 
 
 def _list_guides(results: Results, panel: Panel) -> Iterator[Guide]:

@@ -13,8 +13,7 @@ from bench.report.table.entries import (
     fill_columns,
     list_values,
 )
-from bench.report.table.grids import Entry, Grid, GridColumn, Tone
-from bench.report.table.growth import explain_growth
+from bench.report.table.grids import Grid, GridColumn, Tone
 from bench.report.table.overview import Overview
 from bench.report.table.patterns import make_pattern_chart
 from bench.report.table.sections import Section, list_sections
@@ -30,7 +29,7 @@ class SimulationTable(NamedTuple):
 
 
 def tabulate_simulation(overview: Overview) -> SimulationTable:
-    """Return the first elections with their growth, and the time and outcome under each fault."""
+    """Return the first elections, also at the largest size, and how each fault went."""
     chart = make_pattern_chart(overview.book)
     assert chart is not None
     overview = overview._replace(names=list(chart.labels))
@@ -51,10 +50,8 @@ def tabulate_simulation(overview: Overview) -> SimulationTable:
         largest = _find_largest(overview, section)
         if largest.n > section.n:
             shown.append(largest)
-            orders = overview.sheet.list_growth(largest)
-            growth = {name: Entry(orders.get(name, "")) for name in largest.endings}
             messages = list_values(largest, MESSAGES, baseline)
-            add(f"Among {pluralize(largest.n, 'node')}", {"messages": messages, "growth": growth})
+            add(f"Among {pluralize(largest.n, 'node')}", {"messages": messages})
     for pattern in chart.patterns:
         section = pattern.section
         if all(section.key != it.key for it in firsts):
@@ -64,7 +61,6 @@ def tabulate_simulation(overview: Overview) -> SimulationTable:
 
     grid = overview.grid._replace(columns=columns)
     notes = [*overview.notes, *define_terms(overview.book, [column.head for column in columns])]
-    notes += explain_growth(entry.text for column in columns for entry in column.entries)
     notes += explain_outcomes([grid])
     return SimulationTable(overview.format_headline(shown), grid, list(dict.fromkeys(notes)))
 
@@ -85,8 +81,10 @@ def _list_times(section: Section, time: Measure, baseline: Baseline) -> Entries:
     for name, cell in section.show(time).items():
         if not cell.ending.is_uneventful:
             entry = entries[name]
+            # The last one is that of two leaders, which matters most
+            outcome, *others = reversed(cell.ending.phrases)
             value = f"{time.name.lower()} {entry.text}" if cell.has_value else ""
-            below = "\n".join(filter(None, [value, entry.second]))
+            below = "\n".join(filter(None, [*others, value, entry.second]))
             tone = Tone.FAILURE if cell.is_wrong else Tone.PLAIN
-            entries[name] = entry._replace(text=cell.ending.text, second=below, tone=tone)
+            entries[name] = entry._replace(text=outcome, second=below, tone=tone)
     return entries

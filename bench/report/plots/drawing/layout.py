@@ -83,7 +83,7 @@ class ReportFigure(Figure):
         self.heading = heading
         self.caption = ""  # on the page, unless its `FigureSpec` has one
         self.has_pairs = False  # whether the two panels of a row belong together
-        self.has_small_panels = False  # of which the page puts four in a row
+        self.has_small_panels = False  # of which the page puts five in a row
         self.notes = list[str]()  # on the page, besides those of its panels
         self.panel_infos = list[PanelInfo]()  # one for each box, if it shows a table by axis
         self.boxes = dict[Axes, Box]()  # empty if the figure is shown whole

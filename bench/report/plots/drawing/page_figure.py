@@ -65,7 +65,7 @@ CHARACTER = 0.083
 TITLE_CHARACTER = 0.076
 LINE_HEIGHT = 0.19
 ROW_HEIGHT = 0.3  # of a dot plot
-SMALL_PANEL: Size = (2.4, 2.45)  # two fit a phone, and four the page
+SMALL_PANEL: Size = (2.4, 2.45)  # two fit a phone, and five the page
 SMALL_MARGINS = Margins(left=0.77, below=0.5, right=0.08, above=0.5)  # for a title of two lines
 MAX_LINES = 8  # of a panel; more are split by topology
 MAX_PANELS = 24
@@ -121,7 +121,7 @@ def plot_table(  # noqa: PLR0913 (all but the table have defaults)
 ) -> ReportFigure:
     """Draw the panels of a table, two in a row. Those of one measure share their scale.
 
-    If they are `is_small`, four stand in a row, and each has one curve, whose label is its title.
+    If they are `is_small`, five stand in a row, and each has one curve, whose label is its title.
     """
     panels = [part for panel in table.panels for part in split_by_topology(table, panel)]
     drawings = [_prepare(table, panel, label, guides) for panel in panels[:max_panels]]
@@ -239,7 +239,7 @@ def _draw(heading: Heading, drawings: Sequence[Drawing], look: Look) -> ReportFi
 def _draw_small(heading: Heading, drawings: Sequence[Drawing], look: Look) -> ReportFigure:
     extents = _list_shared_extents(drawings)
     for values in extents.values():  # room for the labels of the guides
-        values.append(10 * max(filter(math.isfinite, values), default=0))
+        values.append(6 * max(filter(math.isfinite, values), default=0))
     faults = [_name_fault(drawing.panel) for drawing in drawings]
     room = int(SMALL_PANEL[0] / TITLE_CHARACTER)
     titles = []
@@ -250,7 +250,7 @@ def _draw_small(heading: Heading, drawings: Sequence[Drawing], look: Look) -> Re
     size = (SMALL_PANEL[0], SMALL_PANEL[1] + more)
     margins = SMALL_MARGINS._replace(above=SMALL_MARGINS.above + more)
     with mpl.rc_context(enlarge_fonts() | _unless_changed(SMALL_MARKERS)):
-        figure, boxes = make_panel_figure(*heading, faults, size, 4, margins)
+        figure, boxes = make_panel_figure(*heading, faults, size, 5, margins)
         for axes, (panel, guides, _), title in zip(boxes, drawings, titles, strict=True):
             axes.set_ylabel(f"{panel.statistic.name} {label_measure(panel.measure)}")
             draw_panel(axes, panel, look, extents[panel.measure.name])
@@ -259,6 +259,7 @@ def _draw_small(heading: Heading, drawings: Sequence[Drawing], look: Look) -> Re
             # The curves rise, so this corner is free. The highest guide comes first
             named = sorted((it for it in guides if it.label), key=lambda it: -it.values[-1])
             corner: Any = {"transform": axes.transAxes, "va": "top", "color": GREY}
+            corner["bbox"] = {"facecolor": "white", "linewidth": 0, "pad": 0}
             axes.text(0.02, 1, "\n".join(it.label for it in named), size="small", **corner)
     assert isinstance(figure, ReportFigure)
     figure.has_small_panels = True
