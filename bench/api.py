@@ -291,8 +291,9 @@ def table(
     `theorem`, the valid `trials`, how many of them `elected` one leader, their `outcome`, the
     `caveat` that keeps the value from being ranked, and the median time with two leaders,
     `two_leaders_ms`. A downtime is infinite if it falls on a trial that ended without a leader.
-    `attrs["caption"]` describes the frame in words. A percentile adds the column `statistic`; with
-    too few trials its value or its interval is NaN, and the `caveat` says how many it needs.
+    `attrs["caption"]` describes the frame in words. The column `statistic` names the median, mean
+    or percentile; a percentage or a rate has none. With too few trials, a percentile or its
+    interval is NaN, and the `caveat` says how many it needs.
 
     Parameters:
         results: a run.

@@ -186,7 +186,8 @@ def build_report(
         context["figures"] = group_by_place(wait())
     if every:
         _write_race(folder, context["matrices"])
-    context["files"] = sorted(file.name for file in (folder / "figures").glob("*.svg"))
+    drawn = (folder / "figures").glob("*.[ps][nv]g")
+    context["files"] = sorted(file.name for file in drawn)
 
     page = folder / "report.html"
     replace_file(page, render_page(context).encode())

@@ -5,7 +5,6 @@ import shutil
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
-from unittest.mock import patch
 
 import pytest
 
@@ -55,10 +54,7 @@ def tab(browser: Any) -> Iterator[Any]:
 
 
 class Reports(dict[str, Path]):
-    """The pages of `small_bench` and of the stored runs by name, each built when a test first needs it.
-
-    They lack the figures of simulated trials, which are folded away, and would double the time to build and load a page.
-    """
+    """The pages of `small_bench` and of the stored runs by name, each built when a test first needs it."""
 
     def __init__(self, folder: Path, small_bench: Path) -> None:
         self.folder = folder
@@ -66,14 +62,10 @@ class Reports(dict[str, Path]):
 
     def __missing__(self, run: str) -> Path:
         from bench.report.html_report import build_report
-        from bench.report.plots.figure_spec import FigureFamily, Place
-        from bench.report.plots.page import FIGURES
 
         source = self.small_bench if run == "small_bench" else ROOT / "results" / run
         copy = Path(shutil.copytree(source, self.folder / run))
-        kept = [it for it in FIGURES if isinstance(it, FigureFamily) or it.place is not Place.SIMULATION]
-        with patch("bench.report.plots.render.FIGURES", kept):
-            self[run] = build_report(copy)
+        self[run] = build_report(copy)
         return self[run]
 
 

@@ -1,6 +1,5 @@
 """The page of `small_bench` is in order and legible. Each check returns what is wrong, and finds a planted fault."""
 
-import shutil
 from collections.abc import Callable
 from itertools import pairwise
 from pathlib import Path
@@ -22,7 +21,7 @@ PARTS = [
     ["#messages_by_n"],
     ["#latency_by_n", "#downtime_by_n"],
     ["#failure_patterns"],
-    ["#cuts"],
+    ["#simulated_succeeded_by_loss"],
     ["#folds"],
 ]
 MIN_PANEL_WIDTH = 500  # px
@@ -85,7 +84,7 @@ def check_folds(page: Any) -> list[str]:
 
 def check_panels(page: Any) -> list[str]:
     widths = select(page, ".panel:visible", "all => all.map(it => it.offsetWidth)")
-    return [] if len(widths) == 5 and min(widths) >= MIN_PANEL_WIDTH else [f"panels of {widths} px"]
+    return [] if len(widths) == 6 and min(widths) >= MIN_PANEL_WIDTH else [f"panels of {widths} px"]
 
 
 def check_bars(page: Any) -> list[str]:
@@ -133,7 +132,7 @@ def open_folds(page: Any) -> None:
 
 
 def test_the_open_page_has_its_parts_in_order(page: Any) -> None:
-    assert texts(page, "#findings dt") == ["Uniqueness", "Fault tolerance", "Termination"]
+    assert texts(page, "#findings dt") == ["Messages", "Uniqueness", "Fault tolerance", "Termination"]
     for check in (check_order, check_folds, check_panels, check_bars):
         assert check(page) == []
 
@@ -151,6 +150,11 @@ def test_the_overview_fits(tab: Any, reports: dict[str, Path], screen: str) -> N
     groups = ["5 nodes", "First election, one node starts", "First election, all nodes start", "Leader crash"]
     assert heads == [*groups, "messages", "messages", "election latency", "downtime"]
     assert check_fit(page) + check_headings(page) + check_legibility(page) == []
+
+
+def test_the_table_of_all_algorithms_fits_a_laptop(page: Any) -> None:
+    open_folds(page)
+    assert select(page, "#simulation .wide", OVERFLOWING) == []
 
 
 def assert_legible_with_the_folds_open(page: Any) -> None:
@@ -205,8 +209,8 @@ PLANTED: list[tuple[Check, str, str]] = [
     (check_panels, ".panel", "it.after(it.cloneNode(true))"),
     (check_bars, "#overview td i", "it.style.setProperty('--length', 0.3)"),
     (check_colours, "#overview td", "it.className = 'failure'"),
-    (check_colours, "#faults td.failure", "it.style.color = 'inherit'"),
-    (check_colours, "#faults td", "it.style.background = '#eee'"),
+    (check_colours, "#simulation td.failure", "it.style.color = 'inherit'"),
+    (check_colours, "#simulation td", "it.style.background = '#eee'"),
     (check_fit, "#overview table", "it.style.width = '101%'"),
     (check_fit, "#overview td", "it.innerHTML = '21<br>ms'"),
     (check_headings, "#overview td", "it.hidden = true"),
@@ -230,9 +234,8 @@ def test_each_check_finds_a_planted_fault(page: Any) -> None:
 
 
 @pytest.mark.nightly
-def test_the_page_with_all_its_figures_is_legible_on_every_screen(tab: Any, small_bench: Path, tmp_path: Path) -> None:
-    path = build_report(Path(shutil.copytree(small_bench, tmp_path / "run")))
+def test_the_page_is_legible_on_every_screen(tab: Any, reports: dict[str, Path]) -> None:
+    path = reports["small_bench"]
     for screen in SCREENS:
         assert_legible_with_the_folds_open(open_page(tab, path, screen))
-        assert tab.locator("#simulation .panel:visible").count()
         assert check_fit(tab) == [], screen

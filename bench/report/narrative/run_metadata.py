@@ -82,6 +82,7 @@ def list_facts(results: Results) -> list[tuple[str, str]]:
         **{f"Revision of {name}": it for name, it in manifest.revisions.items()},
         "Trials each": _format_repetitions(results, grids),
         "Seed": _join_distinct(grid.seed for grid in grids),
+        "Failure detector": _join_distinct(grid.detector for grid in grids),
         "Heartbeats": _format_heartbeats(results),
         "Parameters": _join_distinct(_list_parameters(grids)),
         "Scheduling policy": manifest.policy,

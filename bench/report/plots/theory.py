@@ -36,7 +36,9 @@ def plot_bounds_by_n(results: Results) -> Figure:
     figure = plot_table(shown, title, "", partial(_label, results), guides, is_small=bool(small))
     proven = {guide.name for panel in shown.panels for guide in guides(panel)}
     if others := [results.variant(name).label for name in table.names if name not in proven]:
-        figure.notes.append(f"No theorem gives the count for these settings of {join_names(others)}.")
+        figure.notes.append(
+            f"No theorem gives the count for these settings of {join_names(others)}."
+        )
     # Without any guide, it only repeats the messages by size
     figure.panel_infos = [it._replace(coincides=not proven) for it in figure.panel_infos]
     return figure

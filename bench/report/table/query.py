@@ -249,9 +249,10 @@ def _list_fields(point: Point) -> dict[str, Any]:
     cell = point.cell
     scale = cell.measure.scale
     omission = f"of the {cell.trials:,} trials that did not fail" if cell.omits_failures else ""
+    statistic = {} if cell.measure.is_pooled else {"statistic": cell.statistic.name}
     return {
         "measure": cell.measure.key,
-        **({} if cell.measure.is_pooled else {"statistic": cell.statistic.name}),
+        **(statistic if cell.statistic.percent else {}),
         "value": scale * cell.value,
         "low": scale * cell.low,
         "high": scale * cell.high,
@@ -262,4 +263,5 @@ def _list_fields(point: Point) -> dict[str, Any]:
         "outcome": cell.ending.text,
         "caveat": "; ".join(filter(None, [cell.caveat_text, omission, cell.shortfall])),
         "two_leaders_ms": 1e3 * cell.ending.overlap_s,
+        **statistic,  # otherwise last, so that the columns of earlier releases keep their places
     }

@@ -1,9 +1,11 @@
 """What the page ranks and averages, and in which unit."""
 
+import re
 from pathlib import Path
 
 import pytest
 
+from bench import api
 from bench.report.data.classification import Outcome
 from bench.report.data.measures import LATENCY
 from bench.report.html_report import build_report
@@ -13,6 +15,7 @@ from bench.report.table.sheets import default_sheet, list_sheets
 from bench.trial.format_names_and_units import format_time
 from tests.helpers.fake_runs import row_of
 from tests.helpers.fake_system_runs import results_of, systems, timed
+from tests.helpers.written_runs import run_of, trials
 
 pytestmark = pytest.mark.usefixtures("no_figures")
 
@@ -30,6 +33,23 @@ def test_several_settings_of_an_algorithm_are_never_pooled(tmp_path: Path) -> No
     assert [book.variant(it).label for it in book.algorithms] == ["Bully", "Bully [coordinator=lower]"]
     cells = default_sheet(list_sheets(book)).sections[0].columns[LATENCY]
     assert [format_time(cell.value) for cell in cells.values()] == ["1.00 ms", "9.00 ms"]
+
+
+def test_the_page_has_mean_messages_and_a_table_names_its_median(tmp_path: Path) -> None:
+    run = run_of(tmp_path / "r", trials(messages=[10, 10, 16]))
+    page = build_report(run).read_text()
+    assert row_of(page, "everything", "Bully")["Messages"] == "12"
+    assert not re.search(r">(<strong>)?10\b[^<]*(</strong>)?</td>", page)
+    assert api.table(run, "messages")[["statistic", "value"]].to_numpy().tolist() == [["median", 10]]
+
+
+def test_the_page_counts_suspicions_without_the_heartbeats(tmp_path: Path) -> None:
+    options = {"algorithms": "bully", "nodes": 5, "faults": "leader-crash", "trials": 2, "detector": "heartbeat"}
+    run = api.run(**options, engine="simulate", out=tmp_path / "r")
+    mean = run.kinds.query("kind == 'Suspicion'")["count"].sum() / 2
+    page = build_report(run).read_text()
+    assert 0 < float(row_of(page, "everything", "Bully")["Suspicions"]) == mean < run.trials["detector_messages"].min()
+    assert "detector messages" not in page.lower()
 
 
 def test_what_never_elected_is_never_averaged_on_the_page_or_on_the_terminal(tmp_path: Path) -> None:

@@ -6,9 +6,11 @@ from dataclasses import replace
 
 import pytest
 
+from bench import api
 from bench.report.data.load import load_results
 from bench.report.data.measures import BYTES
 from bench.report.html_report import build_report
+from bench.report.page_folds import collect_folded_tables
 from bench.report.plots import filters, render
 from bench.report.plots.figure_spec import FigureSpec, Place
 from tests import ROOT
@@ -17,7 +19,8 @@ from tests.helpers.fake_runs import HALVES, PAUSE, lossy, read
 from tests.helpers.figures import list_open, list_shown
 from tests.helpers.graph_runs import star as star
 from tests.helpers.projected_run import projected_run
-from tests.helpers.written_runs import FAILED, run_of, trials
+from tests.helpers.written_reports import CRASH, SPLIT
+from tests.helpers.written_runs import FAILED, SIMULATED, run_of, served, trials
 
 
 def read_figures(html):
@@ -26,8 +29,12 @@ def read_figures(html):
     return {stem: re.findall("<text[^>]*>([^<]*)", body) for stem, body in figures}
 
 
-def test_make_bench_opens_with_sizes_then_patterns_then_cuts(small_bench, tmp_path):
-    page = build_report(shutil.copytree(small_bench, tmp_path / "run")).read_text()
+@pytest.fixture(scope="module")
+def page(small_bench, tmp_path_factory):
+    return build_report(shutil.copytree(small_bench, tmp_path_factory.mktemp("places") / "run")).read_text()
+
+
+def test_make_bench_opens_with_sizes_then_patterns_then_loss(page):
     above, folds = page.split('<section id="folds"')
     parts = re.findall('<(?:dl|figure|section) id="(?!opening|patterns)(.*?)"', above)
     assert parts == [
@@ -37,21 +44,76 @@ def test_make_bench_opens_with_sizes_then_patterns_then_cuts(small_bench, tmp_pa
         "latency_by_n",
         "downtime_by_n",
         "failure_patterns",
-        "cuts",
+        "simulated_succeeded_by_loss",
     ]
     drawn = {stem: " ".join(texts) for stem, texts in read_figures(above).items()}
     starts = "one node starts|all nodes start"
     assert re.findall(starts, drawn["messages_by_n"]) == ["one node starts", "all nodes start"]
     assert re.findall(starts, drawn["latency_by_n"]) == ["all nodes start"]
-    assert "downtime (ms)" in drawn["downtime_by_n"]
+    assert "downtime (ms), log scale" in drawn["downtime_by_n"]
     assert "messages" not in drawn["downtime_by_n"]
     assert "downtime_by_trial" in read_figures(folds)
+    assert '<section id="cuts">' in folds
 
-    def list_losses(html):
-        return set(re.findall(r"(\d+)%\s+loss", re.sub("<[^>]*>", " ", html)))
 
-    assert list_losses(above) == {"10"}
-    assert list_losses(folds) >= {"1", "5", "10"}
+def test_the_cuts_are_open_if_nothing_else_ran(tmp_path):
+    run = api.run(algorithms="raft", nodes=3, trials=1, faults="cut:every", engine="simulate", out=tmp_path / "run")
+    above, folds = build_report(run).read_text().split('<section id="folds"')
+    assert ('id="cuts"' in above, 'id="cuts"' in folds) == (True, False)
+
+
+def test_a_figure_that_is_not_on_the_page_can_be_drawn(small_bench, page):
+    run = load_results(small_bench)
+    for stem in ("downtime_by_share", "messages_by_delays", "simulated_messages_by_n", "bytes_by_n", "cost_by_n"):
+        assert stem not in read_figures(page)
+        assert api.draw(run, stem).axes
+
+
+def test_the_folds_have_one_table_of_the_growth_and_one_of_the_simulated_algorithms(page):
+    assert page.split('<section id="folds"')[1].count('<table class="results"') == 2
+
+
+def test_the_simulated_algorithms_have_a_column_for_each_fault(tmp_path):
+    names = ["bully", "raft"]
+    simulated = [
+        trials(names, n=[8, 8], messages=[5, 6], **SIMULATED),
+        trials(names, n=[32, 32], messages=[50, 60], **SIMULATED),
+        trials(names, **CRASH | SIMULATED),
+        trials(names, **SPLIT | SIMULATED),
+    ]
+    grid = collect_folded_tables(run_of(tmp_path / "run", trials(), *simulated)).simulation.grid
+    assert {column.title: [entry.lines for entry in column.entries] for column in grid.columns} == {
+        "First election, all nodes start: messages": [["5"], ["6"]],
+        "First election, all nodes start: election latency": [["1,000 ms"], ["1,000 ms"]],
+        "Among 32 nodes: messages": [["50"], ["60"]],
+        "Leader crashes: downtime": [["200 ms"], ["200 ms"]],
+        "Leader isolated for 1 s: downtime": [["split brain", "downtime 200 ms"], ["stale leader", "downtime 200 ms"]],
+    }
+
+
+def test_each_panel_of_the_theorems_has_one_algorithm(small_bench):
+    figure = api.draw(load_results(small_bench), "bounds_by_n")
+    names = [{line.get_gid() for line in axes.lines} - {None} for axes in figure.axes]
+    assert {len(own) for own in names} == {1}
+    assert {"of:ring"} in names
+    assert "Raft" in " ".join(figure.notes)
+
+
+@pytest.mark.parametrize("downtimes", [[0.3, 0.5, 0.9], [0.265, 0.265, 0.266], [0.0, 0.4, 0.5]])
+def test_a_plot_by_size_has_no_linear_axis(tmp_path, downtimes):
+    run = run_of(tmp_path / "run", trials(n=[4, 8, 16], fault="leader-crash", **served(downtimes)))
+    (axes,) = api.draw(run, "latency_by_n").axes
+    low, high = axes.get_ylim()
+    assert "linear" not in (axes.get_xscale(), axes.get_yscale())
+    assert sum(low <= tick <= high for tick in axes.get_yticks()) > 1
+
+
+@pytest.mark.parametrize("of_bully", [None, 80.0])
+def test_the_idle_traffic_is_shown_for_all_algorithms_or_for_none(tmp_path, of_bully):
+    rates = [40.0, of_bully]
+    run = run_of(tmp_path / "run", trials(["raft", "bully"], idle_messages_s=rates, idle_bytes_s=rates))
+    assert ("idle_traffic_by_n" in list_shown(run)) == bool(of_bully)
+    assert ("Not measured for Bully" in api.draw(run, "idle_traffic_by_n").heading.subtitle) == (not of_bully)
 
 
 @pytest.mark.parametrize(

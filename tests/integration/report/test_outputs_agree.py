@@ -20,7 +20,7 @@ from bench import api
 from bench._support.escaping import escape_latex
 from bench.report.all_cells import tabulate_everything
 from bench.report.data.load import load_results
-from bench.report.data.measures import FAILOVER, LEADERLESS
+from bench.report.data.measures import FAILOVER, HOPS, LEADERLESS
 from bench.report.diff.compare import compare_results
 from bench.report.diff.comparison import COMPARED
 from bench.report.diff.output import describe_changes
@@ -299,28 +299,28 @@ def check_page(results, said):
     else:
         assert tables
         assert tables == said.brief_tables[: len(tables)]
-    folded = read_page_tables(folds)
-    # In place of the other tables by size, the page has plots, and their numbers among all cells
-    plotted = r"(Downtime|Failover|Latency)" if list_sweep_tables(results) else r"(Downtime|Failover)"
+    # In place of the tables by size, the page has plots, and their numbers among all cells
     heads, *rows = ([*map(plain, row)] for row in read_html(folds.split('id="everything"')[1].split("</table>")[0]))
     lines = [dict(zip(heads, row, strict=True)) for row in rows]
-    for table in (it for it in said.axis_tables if it not in folded):
-        if list_sweep_tables(results) and table.title.startswith("Mean messages"):
-            check_means(results, table)
-            continue
-        measure = re.match(plotted, table.title)
+    for table in (it for it in said.axis_tables if it.heads[0].startswith("n=")):
+        measure = re.match("Mean messages|Downtime|Failover|Latency", table.title)
         assert measure, table.title
         column = f"{measure[0]}, ms"
+        if measure[0] == "Mean messages":
+            column = "Messages"
+            check_means(results, table)
         known = {(it["Algorithm"], f"n={it['Nodes'].replace(',', '')}", number(it.get(column, ""))) for it in lines}
-        assert {(row, head, number(text)) for row, head, text in table.cells if number(text)} <= known
+        assert {
+            (row, head, number(text)) for row, head, text in table.cells if number(text) and head != "Growth"
+        } <= known
     assert said.tally in plain(folds)
 
 
 def check_means(results, table):
-    """Find the means of a table by size in summary.csv, since the list of all cells has medians."""
+    """Find the means of a table by size in summary.csv."""
     cells = list(tabulate_summary(results).itertuples())
     for row, head, text in table.cells:
-        if number(text):
+        if number(text) and head != "Growth":
             known = [it.mean_messages for it in cells if (it.algorithm, f"n={it.n}") == (row, head)]
             assert pytest.approx(float(number(text).replace(",", "")), rel=0.005, abs=0.05) in known
 
@@ -366,7 +366,7 @@ def count_latex_facts(tables):
 
 
 def check_latex_by_size(results, said):
-    """Markdown's main tables mark no best value, so that of a paper is held against the folds of the page."""
+    """Markdown's main tables mark no best value, so that of a paper is held against the ranked cells."""
     main = results.textbook.main
     if not said.main_tables:
         return
@@ -401,12 +401,13 @@ def check_latex_by_size(results, said):
     n = default_sheet(list_sheets(main)).n
     tables = [it for it in tables if f"-{n}-nodes" in it.stem]
     assert all(said.conditions in table.caption.sentences[1] for table in tables)
-    page = read_page_tables(build_report(results).read_text().split('<section id="folds">')[1])
-    details = [
-        cell for it in page if re.search(rf", {n:,} nodes?$", it.title) and it not in said.tables for cell in it.cells
-    ]
-    # A column of a paper has no room for the hops
-    assert count_latex_bold(read_latex(tables)) == count_bold(it for it in details if not it[1].startswith("Hops"))
+    best = Counter()
+    for section in default_sheet(list_sheets(main)).scorecard:
+        # A column of a paper has no room for the hops
+        for measure in set(section.scored) - {HOPS}:
+            cells = section.columns[measure].items()
+            best.update((escape_latex(main.variant(name).label), number(it.text)) for name, it in cells if it.is_best)
+    assert count_latex_bold(read_latex(tables)) == best
 
 
 def unbold(cell):

@@ -241,7 +241,7 @@ def test_the_legend_says_what_a_pause_does_not_count(sweep, mostly_leaderless):
 
 def test_of_equal_columns_uniqueness_names_the_longest(tmp_path):
     run = simulate(tmp_path, faults=["crash-recover:after=700ms", "partition:leader-alone,for=1s"])
-    assert list_findings(run.textbook)[0].text == "Leader isolated for 1 s: Bully had split brain."
+    assert dict(list_findings(run.textbook))["Uniqueness"].startswith("Leader isolated for 1 s: Bully had split brain.")
 
 
 @pytest.mark.parametrize(

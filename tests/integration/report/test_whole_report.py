@@ -48,7 +48,7 @@ FAULT_STEMS = [
 ]
 # What any run of made-up rows has
 STEMS = [
-    *(f"{what}_by_n" for what in ("messages", "latency", "bounds", "bytes", "cost")),
+    *(f"{what}_by_n" for what in ("messages", "latency", "bounds", "bytes", "cost", "resources")),
     *("latency_by_share", "phases_by_algorithm", "messages_by_kind"),
 ]
 
@@ -138,7 +138,7 @@ def test_the_page_stands_alone_and_holds_everything(built: Path) -> None:
     assert {"latency_by_n", "messages_by_n"} <= {*seen}
     assert files == sorted(f"{stem}.{kind}" for stem in seen for kind in ("svg", "png"))
     assert not addresses(text)
-    identical = {"bytes_by_n", "cost_by_n"}  # made-up rows have the same costs
+    identical = {"resources_by_n"}  # made-up rows have the same costs
     replaced = {"latency_by_n", "messages_by_n"}
     assert set(re.findall('<figure id="(.*?)(?:-[0-9]+)?"', text)) == set(seen) - identical - replaced
     for stem in seen:
@@ -313,11 +313,13 @@ def test_figures_say_what_is_seen_and_in_which_units(small: Path) -> None:
 
 
 def test_theory_is_drawn_where_the_numbers_are(small: Path) -> None:
-    panel = plot_bounds_by_n(load_results(small)).axes[0]
-    lines = [np.asarray(line.get_ydata(), dtype=float) for line in panel.lines]
-    ends = {round(float(line[-1]), 2) for line in lines if len(line) > 2}
+    ends = {}  # by algorithm, of its first panel
+    for panel in plot_bounds_by_n(load_results(small)).axes:
+        lines = [np.asarray(line.get_ydata(), dtype=float) for line in panel.lines]
+        ends.setdefault(panel.lines[0].get_gid(), {round(float(line[-1]), 2) for line in lines if len(line) > 2})
     bounds = {7, 21.74}  # n - 1, and n times the n-th harmonic number
-    assert ends == {63, 23, 29.74, 44} | bounds  # Bully's three coincide and are drawn once
+    assert ends["of:bully"] == {63}  # its three coincide and are drawn once
+    assert ends["of:chang_roberts"] == {23, 29.74, 44} | bounds
 
 
 ODD = [

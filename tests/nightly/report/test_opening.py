@@ -6,6 +6,7 @@ from itertools import product
 import election_bench as eb
 import pytest
 
+from bench.report.all_cells import list_lines
 from bench.report.html_report import build_report
 from bench.report.plots import render
 from bench.report.plots.drawing.panel import MAX_DOTS
@@ -44,7 +45,7 @@ def dots(axes):
 def test_a_run_opens_with_the_plots_that_its_trials_allow(results):
     by_size, of_faults = ["messages_by_n", "latency_by_n"], ["failure_patterns"]
     assert list_open(results) == ["patterns_by_n", *of_faults]
-    assert {"downtime_by_trial", "downtime_by_share", "leaders_by_time"} <= folded(results)
+    assert {"downtime_by_trial", "leaders_by_time"} <= folded(results)
     trials = results.trials
     assert list_open(results.select(trials["fault_spec"] == "none")) == by_size
     one_crash = results.select((trials["fault_spec"] == "leader-crash") & (trials["n"] == 3))
@@ -130,16 +131,16 @@ def test_a_leader_crash_is_plotted_by_size_beside_first_elections_without_heartb
     options = {"algorithms": "bully,raft", "nodes": [3, 5], "faults": "none,leader-crash", "trials": 1}
     run = eb.run(profile="default", engine="simulate", out=tmp_path / "run", **options)
     labels = [axis.get_ylabel() for axis in eb.draw(run, "failover_by_n").axes]
-    assert labels == ["mean messages, log scale", "failover (ms)"]
+    assert labels == ["mean messages, log scale", "failover (ms), log scale"]
 
 
 @pytest.mark.parametrize(("factor", "is_shown"), [(1, False), (2, True)])
 def test_the_page_has_no_further_plot_of_identical_curves(tmp_path, monkeypatch, factor, is_shown):
-    draw_only(monkeypatch, "bytes_by_n")
+    draw_only(monkeypatch, "resources_by_n")
     rows = grid()
     for row in rows:
         row.messages, row.bytes = row.n, row.n * (factor if row.algorithm == "bully" else 1)
-    assert ('<figure id="bytes_by_n"' in build_report(read(tmp_path / "r", rows)).read_text()) == is_shown
+    assert ('<figure id="resources_by_n"' in build_report(read(tmp_path / "r", rows)).read_text()) == is_shown
 
 
 def test_split_brain_of_any_length_is_a_failure_and_only_a_violation_is_an_alarm(tmp_path, monkeypatch):
@@ -149,8 +150,8 @@ def test_split_brain_of_any_length_is_a_failure_and_only_a_violation_is_an_alarm
     run = read(tmp_path / "r", rows)
     page = build_report(run).read_text()
     assert failures(run) == ["1.00", "50.0", "700", "2,000"]
-    printed = re.findall(r"split brain for ([\d.,]+ m?s)</mark>", page)
-    assert printed[:4] == ["1.00 ms", "50.0 ms", "700 ms", "2.00 s"]
+    printed = [line["Two leaders, ms"] for line in list_lines(run)]
+    assert printed == ["1.00", "50.0", "700", "2,000"]
     assert not re.search('class="alarm"|class="warning">[^<]*split brain', page)
 
     rows[0].violations, rows[0].within_model = 1, True

@@ -8,6 +8,7 @@ import pytest
 from bench.report.table.findings import describe_chart
 from bench.report.table.pattern_cells import Mark, Property
 from bench.report.table.patterns import make_pattern_chart
+from bench.trial.format_names_and_units import spell_number
 from tests.helpers.nightly import parametrize
 from tests.helpers.written_reports import CRASH, ISOLATED, SPLIT, TEXTBOOK, say
 from tests.helpers.written_runs import FAILED, SIMULATED, run_of, served, trials
@@ -86,8 +87,13 @@ def check_lines(run, edit=str):
     for topic, text in describe_chart(chart):
         row = Property(topic)
         blamed = set()
+        cited = set()
+        uncited = 0
         for line in edit(text).splitlines():
             title, _, rest = line.removesuffix(".").partition(": ")
+            if more := re.search(r"under (\w+) other pattern", line):
+                uncited = [*map(spell_number, range(10))].index(more[1])
+                continue
             if title not in columns:
                 assert not any(pattern.list_marks([row]) for pattern in chart.patterns)
                 continue
@@ -95,7 +101,11 @@ def check_lines(run, edit=str):
             for clause in rest.split("; "):
                 blamed |= check_clause(clause, cells, chart)
             assert rest.startswith("not tested") or {name for name in cells if cells[name].mark} <= blamed
+            if not rest.startswith("not tested"):
+                cited.add(columns[title].section.conditions.name)
         if row in failed:
+            marked = {it.section.conditions.name for it in chart.patterns if it.list_marks([row])}
+            assert uncited == len(marked - cited)
             assert blamed == set(failed[row]["algorithm"])
 
 
@@ -141,6 +151,30 @@ def test_split_brain_without_a_fault_is_not_hidden_by_a_partition(tmp_path):
 def test_a_stale_leader_does_not_stand_in_for_split_brain(tmp_path):
     said = say(tmp_path, trials(["bully", "raft"], **SPLIT), trials("raft", **CRASH, violations=1))
     assert said["Uniqueness"].endswith("\nLeader crashes: Raft had split brain.")
+
+
+def test_uniqueness_counts_the_patterns_that_it_does_not_name(tmp_path):
+    pauses = [trials(**SPLIT | {"fault": f"pause:leader,for={time}", "overlap_s": 0.1}) for time in ("1s", "2s")]
+    said = say(tmp_path, trials(**SPLIT), *pauses, trials(**CRASH))
+    assert said["Uniqueness"].splitlines() == [
+        "Leader isolated for 1 s: Bully had split brain.",
+        "Two leaders also occurred under two other patterns.",
+    ]
+
+
+def test_the_messages_are_means_at_the_largest_size_that_has_all_algorithms(tmp_path):
+    groups = [trials(["bully", "ring"], n=4, messages=[3, 4]), trials("bully", n=16, messages=999)]
+    groups += [trials("bully", messages=[10, 10, 40]), trials("ring", messages=128), trials("raft", **FAILED)]
+    said = say(tmp_path, *groups, trials(TEXTBOOK[:2], **CRASH, messages=5))
+    assert said["Messages"] == (
+        "First election, all nodes start: 20 (Bully) to 128 (Ring) among 8 nodes; no count for Raft."
+    )
+
+
+def test_without_a_first_election_the_messages_are_those_of_a_fault(tmp_path):
+    assert say(tmp_path, trials(**CRASH, messages=7))["Messages"].startswith(
+        "Leader crash, all nodes notice: 7 (Bully)"
+    )
 
 
 def test_fault_tolerance_names_its_size_if_several_ran(tmp_path):

@@ -6,6 +6,7 @@ from rich.console import Console
 from bench import api
 from bench.report.data.load import load_results
 from bench.report.diff.paired_cells import overlay_runs
+from bench.report.plots.drawing.style import FAILURE_COLOUR
 from bench.report.table.findings import list_findings
 from bench.report.table.grids import Entry, Grid, Tone
 from bench.report.table.overview import make_overview
@@ -186,15 +187,14 @@ def test_plots_and_captions_say_what_their_values_leave_out(results):
     caption = api.table(results, "latency", fault="none", **where).attrs["caption"]
     assert f"Raft first waits {1e3 * waits.median():.0f} ms" in caption
     assert "without the initial wait" in api.draw(results, "latency_by_n").heading.subtitle
-    assert "without detector messages" in api.draw(results, "downtime_by_n").axes[0].get_title("left")
+    assert "without suspicions" in api.draw(results, "downtime_by_n").axes[0].get_title("left")
 
 
 def test_each_crash_is_a_dot(results):
-    panels = api.draw(results, "downtime_by_trial").axes
-    crashes = results.trials.query("algorithm == 'raft' and n == 5 and fault_spec == 'leader-crash'")
-    for axes, engine in zip(panels, ("processes", "simulate"), strict=True):
-        (dots,) = (line for line in axes.lines if line.get_gid() == "of:raft" and line.get_marker() == ".")
-        assert list(dots.get_xdata()) == sorted(1e3 * crashes.loc[crashes["engine"] == engine, "downtime_s"])
+    (axes,) = api.draw(results, "downtime_by_trial").axes
+    crashes = results.textbook.main.trials.query("algorithm == 'raft' and n == 5 and fault_spec == 'leader-crash'")
+    (dots,) = (line for line in axes.lines if line.get_gid() == "of:raft" and line.get_marker() == ".")
+    assert list(dots.get_xdata()) == sorted(1e3 * crashes["downtime_s"])
 
 
 def test_a_lost_majority_is_the_cost_of_a_quorum_and_no_failure_to_terminate(tmp_path):
@@ -207,3 +207,19 @@ def test_a_lost_majority_is_the_cost_of_a_quorum_and_no_failure_to_terminate(tmp
     lost = make_pattern_chart(book).patterns[-1]
     assert [lost.get(Property.TERMINATION, it).text for it in ("bully", "raft")] == ["–", "2 of 2"]
     assert dict(list_findings(book))["Termination"] == "Three of five crash: Raft waits for a majority."
+
+
+@pytest.mark.parametrize(("no_quorum", "is_red"), [(True, False), (False, True), ([True, False], True)])
+def test_the_wait_for_a_majority_is_not_red(tmp_path, no_quorum, is_red):
+    rows = [trials("raft", 2, n=n, no_quorum=no_quorum, **CRASH | LEADERLESS) for n in (2, 3)]
+    run = run_of(tmp_path / "run", *rows)
+    grids = [block for block in list_blocks(run) if isinstance(block, Grid)]
+    red = [any(it.tone is Tone.FAILURE for column in grid.columns for it in column.entries) for grid in grids]
+    assert red == [is_red] * 4  # the overview, the failure patterns, and two tables by size
+    (axes,) = api.draw(run, "failure_patterns").axes
+    assert sum(text.get_color() == FAILURE_COLOUR for text in axes.texts) == 2 * is_red
+
+
+def test_the_subtitle_counts_the_trials_of_every_size(tmp_path):
+    run = run_of(tmp_path / "run", trials(["bully", "ring"] * 5, n=4), trials("bully", 2, n=8))
+    assert list_blocks(run, is_brief=True)[0].text.endswith("of 2 to 5 trials")

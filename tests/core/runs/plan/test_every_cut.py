@@ -121,7 +121,7 @@ def test_the_estimate_includes_the_logs_that_a_run_stores(monkeypatch):
 
 def test_no_sentence_denies_what_the_bars_show(tmp_path):
     run = run_cuts(tmp_path / "run", algorithms="bully", trials="1", faults="cut:every,leader-crash")
-    assert list_findings(run.textbook)[0].text == "Apart from cut:every, no trial had two leaders."
+    assert dict(list_findings(run.textbook))["Uniqueness"] == "Apart from cut:every, no trial had two leaders."
 
 
 def test_the_bars_name_a_loss_that_all_their_trials_had(tmp_path):
@@ -134,7 +134,7 @@ def test_a_leader_after_the_fault_does_not_hide_the_time_without_one(tmp_path, f
     run = run_cuts(tmp_path / "run", algorithms="raft", trials="1", faults=fault)
     downtime_ms = 1e3 * run.trials["downtime_s"].item()
     assert downtime_ms > length_ms
-    assert list_findings(run.textbook)[1].text.endswith(f": {downtime_ms:,.0f} ms (Raft) of downtime.")
+    assert dict(list_findings(run.textbook))["Fault tolerance"].endswith(f": {downtime_ms:,.0f} ms (Raft) of downtime.")
 
 
 def format_terminal(run):

@@ -1,4 +1,4 @@
-"""What the three sentences say of each kind of fault, and of the reference run."""
+"""What the opening sentences say of each kind of fault, and of the reference run."""
 
 import pytest
 
@@ -19,6 +19,7 @@ def read_markdown(folder):
 
 def test_a_run_without_faults_says_what_it_did_not_test(tmp_path):
     assert say(tmp_path, trials("bully", 5)) == {
+        "Messages": "First election, all nodes start: 64 (Bully) among 8 nodes.",
         "Uniqueness": "No trial had two leaders; a partition was not tested.",
         "Fault tolerance": "Not tested: add -f leader-crash.",
         "Termination": "Every trial ended with one leader.",
@@ -37,7 +38,7 @@ def test_two_leaders_that_take_clock_drift_are_not_blamed_on_the_partition(tmp_p
         columns = SPLIT if drift in split else ISOLATED
         cells.append(trials("bully", 2, **columns | {"fault": f"{columns['fault']}+drift:{drift}"}))
     where = f"Leader isolated for 1 s + {min(split):.0%} clock drift"
-    assert say(tmp_path, *cells)["Uniqueness"] == f"{where}: Bully had split brain."
+    assert say(tmp_path, *cells)["Uniqueness"].splitlines()[0] == f"{where}: Bully had split brain."
 
 
 def test_a_fault_that_was_too_short_tests_nothing(tmp_path):
@@ -90,7 +91,7 @@ def test_without_a_majority_the_sentences_say_so(tmp_path):
     crash = CRASH | {"n": 2, "fault_log": "leader-crash: crash 1 (leader) after 0s"}
     said = say(tmp_path, trials("ring", **crash), trials("raft", **crash | LEADERLESS, no_quorum=True))
     assert said["Fault tolerance"] == (
-        "Leader crashes, no majority alive: 200 ms (Ring) of downtime; Raft had no leader."
+        "Leader crashes, no majority alive: 200 ms (Ring) of downtime; Raft waits for a majority."
     )
     assert said["Termination"] == "Leader crashes, no majority alive: Raft waits for a majority."
 
@@ -104,8 +105,8 @@ def test_counts_under_loss_are_given_for_each_algorithm_and_called_simulated(tmp
         "Crash, 10% loss (simulated): not tested for Bully."
     )
     folded = collect_folded_tables(load_results(tmp_path / "run"))
-    counts = {(label, entry.text) for grid in folded.simulated for label, entries in grid.rows for entry in entries}
-    assert {("Ring*", "1 of 4"), ("Lamport*", "3 of 4")} <= counts
+    counts = {(label, entry.text) for label, entries in folded.simulation.grid.rows for entry in entries}
+    assert {("Ring*", "disagreement in 1 of 4"), ("Lamport*", "disagreement in 3 of 4")} <= counts
 
 
 def test_an_older_run_has_the_failover_time(tmp_path):

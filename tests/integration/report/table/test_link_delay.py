@@ -102,13 +102,18 @@ def test_the_short_summary_keeps_a_livelock(small_bench):
     assert "Livelock: " in str(summary_table(run, width=100).caption)
 
 
-def test_the_summary_of_make_bench_has_the_main_columns_and_three_sentences(small_bench):
+def test_the_summary_of_make_bench_has_the_main_columns_and_four_topics(small_bench):
     table = summary_table(load_results(small_bench), width=100)
     rows = [*map(str, table.columns[0].cells)]
     headline = r"Six algorithms on real processes · \w+ clock.* · links of 20 ms · timeouts from 250 ms · mean"
     assert re.match(headline, " · ".join(rows[:2]))
     findings = rows[3 : rows.index("", 3)]
-    assert [row[:17].strip() for row in findings if row[0] != " "] == ["Uniqueness", "Fault tolerance", "Termination"]
+    assert [row[:17].strip() for row in findings if row[0] != " "] == [
+        "Messages",
+        "Uniqueness",
+        "Fault tolerance",
+        "Termination",
+    ]
     (heads,) = (row.split() for row in rows if row.startswith("5 nodes"))
     assert heads == ["5", "nodes", "messages", "messages", "election", "latency", "downtime"]
     assert sum(row.startswith("Raft  ") for row in rows) == 1

@@ -66,7 +66,7 @@ def test_the_messages_of_the_failure_detector_stand_beside_those_of_the_election
     kinds = sheet.results.kinds.merge(sheet.results.trials[["trial", "algorithm"]])
     suspicions = kinds.query("algorithm == 'ring' and kind == 'Suspicion'")["count"].median()
     ring, raft = sheet.sections[0].columns[MESSAGES].values()
-    assert (ring.explanation, raft.explanation) == (f"plus {suspicions:g} of the failure detector", "")
+    assert (ring.explanation, raft.explanation) == (f"plus {suspicions:g} suspicions", "")
 
 
 def test_one_cpu_bound_latency_leaves_its_column_without_a_ranking(tmp_path):
