@@ -209,7 +209,7 @@ PLANTED: list[tuple[Check, str, str]] = [
     (check_panels, ".panel", "it.after(it.cloneNode(true))"),
     (check_bars, "#overview td i", "it.style.setProperty('--length', 0.3)"),
     (check_colours, "#overview td", "it.className = 'failure'"),
-    (check_colours, "#simulation td.failure", "it.style.color = 'inherit'"),
+    (check_colours, "#simulation td", "it.className = 'failure'; it.style.color = 'inherit'"),
     (check_colours, "#simulation td", "it.style.background = '#eee'"),
     (check_fit, "#overview table", "it.style.width = '101%'"),
     (check_fit, "#overview td", "it.innerHTML = '21<br>ms'"),

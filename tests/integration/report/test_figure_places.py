@@ -76,14 +76,14 @@ def test_the_folds_have_one_table_of_the_growth_and_one_of_the_simulated_algorit
 def test_the_simulated_algorithms_have_a_column_for_each_fault(tmp_path):
     names = ["bully", "raft"]
     simulated = [
-        trials(names, n=[8, 8], messages=[5, 6], **SIMULATED),
-        trials(names, n=[32, 32], messages=[50, 60], **SIMULATED),
+        trials(names, messages=[15, 16], **SIMULATED),
+        trials(names, n=32, messages=[50, 60], **SIMULATED),
         trials(names, **CRASH | SIMULATED),
         trials(names, **SPLIT | SIMULATED),
     ]
     grid = collect_folded_tables(run_of(tmp_path / "run", trials(), *simulated)).simulation.grid
     assert {column.title: [entry.lines for entry in column.entries] for column in grid.columns} == {
-        "First election, all nodes start: messages": [["5"], ["6"]],
+        "First election, all nodes start: messages": [["15"], ["16"]],
         "First election, all nodes start: election latency": [["1,000 ms"], ["1,000 ms"]],
         "Among 32 nodes: messages": [["50"], ["60"]],
         "Leader crashes: downtime": [["200 ms"], ["200 ms"]],

@@ -132,6 +132,8 @@ def plot_table(  # noqa: PLR0913 (all but the table have defaults)
         notes.append(f"{capitalize_title(format_heartbeats(table.results))}.")
     if any(panel.measure is IDLE_MESSAGES for panel in panels):
         notes += _name_unmeasured(table)
+    if is_small:
+        notes += _name_guides(drawings)
     if guides is None and _has_theorems(drawings):
         notes.append("A short bar marks the theorem's value.")
     # A file has no caption, so its subtitle explains any unusual marks
@@ -144,6 +146,14 @@ def plot_table(  # noqa: PLR0913 (all but the table have defaults)
     figure.notes = notes
     figure.panel_infos = [_describe_panel(table, drawing, title) for drawing in drawings]
     return figure
+
+
+def _name_guides(drawings: Iterable[Drawing]) -> Iterator[str]:
+    """Yield a sentence on the labelled guides, since a small panel has no room beside them."""
+    named = [guide for drawing in drawings for guide in drawing.guides if guide.label]
+    named.sort(key=lambda guide: guide.values[-1])
+    if named:
+        yield f"Dotted, from the lowest: {'; '.join(dict.fromkeys(it.label for it in named))}."
 
 
 def _name_unmeasured(table: AxisTable) -> Iterator[str]:
@@ -238,8 +248,6 @@ def _draw(heading: Heading, drawings: Sequence[Drawing], look: Look) -> ReportFi
 
 def _draw_small(heading: Heading, drawings: Sequence[Drawing], look: Look) -> ReportFigure:
     extents = _list_shared_extents(drawings)
-    for values in extents.values():  # room for the labels of the guides
-        values.append(6 * max(filter(math.isfinite, values), default=0))
     faults = [_name_fault(drawing.panel) for drawing in drawings]
     room = int(SMALL_PANEL[0] / TITLE_CHARACTER)
     titles = []
@@ -256,11 +264,6 @@ def _draw_small(heading: Heading, drawings: Sequence[Drawing], look: Look) -> Re
             draw_panel(axes, panel, look, extents[panel.measure.name])
             _draw_guides(axes, panel, guides, look)
             axes.set_title(title)
-            # The curves rise, so this corner is free. The highest guide comes first
-            named = sorted((it for it in guides if it.label), key=lambda it: -it.values[-1])
-            corner: Any = {"transform": axes.transAxes, "va": "top", "color": GREY}
-            corner["bbox"] = {"facecolor": "white", "linewidth": 0, "pad": 0}
-            axes.text(0.02, 1, "\n".join(it.label for it in named), size="small", **corner)
     assert isinstance(figure, ReportFigure)
     figure.has_small_panels = True
     return figure

@@ -1,4 +1,4 @@
-"""The three lines say nothing that the cells of the failure patterns lack, and omit no algorithm that failed."""
+"""The opening lines say nothing that the cells of the failure patterns lack, and omit no algorithm that failed."""
 
 import re
 from random import Random
