@@ -137,7 +137,11 @@ def projected(run: Results) -> Results:
 
 
 def idle(run: Results) -> Results:
-    return subsets.select_idle(run.textbook.plotted)
+    """Select whole cells, so that `has_all_algorithms` can still reach the rest of the run."""
+    plotted = run.textbook.plotted
+    measured = pd.MultiIndex.from_frame(subsets.select_idle(plotted).trials[CELL_COLUMNS])
+    is_kept = pd.MultiIndex.from_frame(plotted.trials[CELL_COLUMNS]).isin(measured)
+    return plotted.select(pd.Series(is_kept, plotted.trials.index))
 
 
 def cuts(run: Results) -> Results:

@@ -94,9 +94,12 @@ def _format_cell(row: Property, cell: PatternCell) -> Entry:
         text += " ms"
     if cell.mark is None:
         return Entry(text, Tone.NOTE if cell.length is None else Tone.PLAIN)
-    remark = REMARKS.get(cell.mark, "").format(f"{cell.marked:,} of {cell.trials:,}")
+    count = f"{cell.marked:,} of {cell.trials:,}"
+    remark = REMARKS.get(cell.mark, "").format(count)
     tone = Tone.FAILURE if cell.is_failure else Tone.PLAIN
-    if remark.startswith(text) or text == NO_MAJORITY:
+    if text == NO_MAJORITY:
+        return Entry(text, tone, f"in {count}" if cell.marked < cell.trials else "")
+    if remark.startswith(text):
         return Entry(remark, tone)
     return Entry(text, tone, remark)
 

@@ -110,8 +110,8 @@ def test_a_plot_by_size_has_no_linear_axis(tmp_path, downtimes):
 
 @pytest.mark.parametrize("of_bully", [None, 80.0])
 def test_the_idle_traffic_is_shown_for_all_algorithms_or_for_none(tmp_path, of_bully):
-    rates = [40.0, of_bully]
-    run = run_of(tmp_path / "run", trials(["raft", "bully"], idle_messages_s=rates, idle_bytes_s=rates))
+    rates = [40.0, None, of_bully]
+    run = run_of(tmp_path / "run", trials(["raft", "raft", "bully"], idle_messages_s=rates, idle_bytes_s=rates))
     assert ("idle_traffic_by_n" in list_shown(run)) == bool(of_bully)
     assert ("Not measured for Bully" in api.draw(run, "idle_traffic_by_n").heading.subtitle) == (not of_bully)
 

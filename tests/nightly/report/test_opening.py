@@ -96,7 +96,7 @@ def test_simulated_loss_has_its_own_column_and_split_brain_is_no_success(tmp_pat
         for change in changes:
             rows.append(noticed(len(rows), fault=f"leader-crash+loss:{loss}", engine="simulate", wall_s=None, **change))
     run = read(tmp_path / "r", rows)
-    assert "simulated_succeeded_by_loss" in folded(run)
+    assert "simulated_succeeded_by_loss" in list_open(run)
     (succeeded,) = eb.draw(run, "simulated_succeeded_by_loss").axes
     assert succeeded.lines[0].get_xydata().tolist() == [[0.01, 100], [0.1, 50]]
     assert failures(run)[-2:] == ["200", "1 of 4"], "ms with two leaders, and trials without one"
@@ -104,7 +104,7 @@ def test_simulated_loss_has_its_own_column_and_split_brain_is_no_success(tmp_pat
     assert re.findall(r"(\d+)% loss,\sheartbeats\s\(simulated", written) == ["10"]
     monkeypatch.setattr(render, "FIGURES", [])
     page = build_report(run).read_text()
-    assert "split brain in 1 of 4" in page.partition('<details id="faults">')[2]
+    assert "split brain in 1 of 4" in page.partition('id="everything"')[2]
 
 
 @pytest.mark.usefixtures("no_figures")
@@ -119,7 +119,7 @@ def test_the_page_says_once_which_elections_the_suite_restarts(tmp_path, faults,
 def test_the_conditions_stand_once_on_the_page_and_a_figure_has_one_subtitle(results):
     page = build_report(results).read_text()
     captions = " ".join(re.findall("<figcaption>.*?</figcaption>", page, re.S))
-    assert "Read across at 50% for the median" in captions
+    assert "A dot is a trial" in captions
     assert "multiples of δ" not in captions
     assert re.search('id="conditions".*multiples of δ.*To repeat it', page, re.S)
     trials, links, marks = eb.draw(results, "messages_by_n").heading.subtitle.split(" · ")
