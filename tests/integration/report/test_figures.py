@@ -88,7 +88,7 @@ def test_latency_stands_beside_its_projection(results: Results) -> None:
 @pytest.mark.nightly
 def test_memory_is_the_uss_and_is_left_out_where_it_was_not_measured(results: Results, tmp_path: Path) -> None:
     memory = api.draw(results, "cost_by_n").axes[1]
-    assert memory.get_ylabel() == "memory (MiB)"
+    assert memory.get_ylabel() == "memory (MiB), log scale"
     assert list(memory.lines[0].get_ydata()) == [3.0, 3.0]
     older = api.draw(read(tmp_path / "r", [make_trial(0)]), "cost_by_n")
     assert "MiB" not in "".join(axis.get_xlabel() for axis in older.axes)

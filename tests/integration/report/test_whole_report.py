@@ -302,7 +302,10 @@ def test_figures_say_what_is_seen_and_in_which_units(small: Path) -> None:
     assert panels[0].get_xscale() == panels[0].get_yscale() == "log"
     assert panels[0].get_xticks().tolist() == [8, 4]
     assert "Means of 4 trials on real processes" in figure.texts[1].get_text()
-    assert [axis.get_ylabel() for axis in plot("latency_by_n", results).axes] == ["latency (ms)", "failover (ms)"]
+    assert [axis.get_ylabel() for axis in plot("latency_by_n", results).axes] == [
+        "latency (ms), log scale",
+        "failover (ms), log scale",
+    ]
     phases = {axis.get_xlabel() for axis in api.draw(results, "phases_by_algorithm").axes}
     assert phases == {"detect (ms)", "elect (ms)", "agree (ms)", "quiet (ms)"}
     assert [axis.get_xlabel() for axis in api.draw(results, "latency_by_share").axes] == ["latency (ms)"] * 2
