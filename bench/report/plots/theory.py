@@ -4,20 +4,21 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator
 from functools import partial
-from operator import attrgetter
 
 import numpy as np
+import pandas as pd
 from matplotlib.figure import Figure
 
 from bench.report.data.grouping import Variant
 from bench.report.data.measures import MESSAGES
-from bench.report.data.results import Results
+from bench.report.data.results import Results, once
 from bench.report.data.statistic import MEAN
 from bench.report.data.theory_bounds import lower_bounds, predict_messages
 from bench.report.plots.drawing.page_figure import THEOREM, Guide, plot_table
 from bench.report.plots.drawing.style import DASHED
 from bench.report.table.by_axis import Curve, Panel, tabulate
 from bench.trial.faults.spec import read_fault
+from bench.trial.format_names_and_units import join_names
 
 BROAD = {"linewidth": 4, "alpha": 0.25}
 EXTREME = {"linewidth": 0.7, "linestyle": DASHED, "alpha": 0.6}
@@ -28,24 +29,29 @@ def plot_bounds_by_n(results: Results) -> Figure:
     """Plot messages against n with the theorems' curves and lower bounds, by algorithm."""
     x = "n" if results.trials["n"].nunique() > 1 else "algorithm"
     table = tabulate(results, [MESSAGES], x, MEAN)
-    is_small = any(panel.has_lines for panel in table.panels)
-    if is_small:
-        table = table.keep(_split_by_algorithm(results, table.panels))
+    small = _split_by_algorithm(results, table.panels)
+    shown = table.keep(small or table.panels)
     title = "Messages, theorems and lower bounds"
     guides = partial(_list_guides, results)
-    figure = plot_table(table, title, "", partial(_label, results), guides, is_small=is_small)
+    figure = plot_table(shown, title, "", partial(_label, results), guides, is_small=bool(small))
+    proven = {guide.name for panel in shown.panels for guide in guides(panel)}
+    if others := [results.variant(name).label for name in table.names if name not in proven]:
+        figure.notes.append(
+            f"No theorem gives the count for these settings of {join_names(others)}."
+        )
     # Without any guide, it only repeats the messages by size
-    is_repetition = not any(guide for panel in table.panels for guide in guides(panel))
-    figure.panel_infos = [it._replace(coincides=is_repetition) for it in figure.panel_infos]
+    figure.panel_infos = [it._replace(coincides=not proven) for it in figure.panel_infos]
     return figure
 
 
 def _split_by_algorithm(results: Results, panels: list[Panel]) -> list[Panel]:
-    """Give each algorithm a panel for every pattern with a theorem, or else for one pattern."""
+    """Give each algorithm a panel for every pattern with a theorem, or else one with its bounds."""
     by_name = defaultdict[str, list[Panel]](list)
-    for panel in filter(attrgetter("has_lines"), panels):
+    for panel in panels:
         for curve in panel.curves:
-            by_name[curve.name].append(panel._replace(curves=[curve]))
+            alone = panel._replace(curves=[curve])
+            if alone.has_lines and list(_list_guides(results, alone)):
+                by_name[curve.name].append(alone)
 
     def has_theorem(panel: Panel) -> bool:
         return any(guide.name for guide in _list_guides(results, panel))
@@ -55,7 +61,7 @@ def _split_by_algorithm(results: Results, panels: list[Panel]) -> list[Panel]:
         # Most lower bounds are for elections that all nodes start
         usual = min(own, key=lambda it: it.sections[0].conditions.initiators != "all")
         chosen += [*filter(has_theorem, own)] or [usual]
-    return [panel for panel in chosen if panel.has_lines]
+    return chosen
 
 
 def _list_guides(results: Results, panel: Panel) -> Iterator[Guide]:
@@ -63,7 +69,7 @@ def _list_guides(results: Results, panel: Panel) -> Iterator[Guide]:
     sizes = sorted({*ran, *(round(n) for n in np.geomspace(ran[0], ran[-1], 40))})
     conditions = panel.sections[0].conditions
     for curve in panel.curves:
-        cases = predict_messages(results, curve.name, conditions.name, sizes).dropna(axis="columns")
+        cases = _predict(results, curve.name, conditions.name, tuple(sizes))
         if cases.empty:
             continue
         for case, counts in cases.items():
@@ -79,6 +85,11 @@ def _list_guides(results: Results, panel: Panel) -> Iterator[Guide]:
     for bound in lower_bounds(results, conditions.name, [curve.name for curve in panel.curves]):
         if shown := [n for n in sizes if bound.value(n - dead) > 0]:
             yield Guide("", shown, [bound.value(n - dead) for n in shown], LOWER_BOUND, bound.text)
+
+
+@once
+def _predict(results: Results, name: str, fault: str, sizes: tuple[int, ...]) -> pd.DataFrame:
+    return predict_messages(results, name, fault, sizes).dropna(axis="columns")
 
 
 def _label(results: Results, panel: Panel, curve: Curve) -> str:

@@ -6,6 +6,7 @@ from itertools import product
 import election_bench as eb
 import pytest
 
+from bench.report.all_cells import list_lines
 from bench.report.html_report import build_report
 from bench.report.plots import render
 from bench.report.plots.drawing.panel import MAX_DOTS
@@ -44,7 +45,7 @@ def dots(axes):
 def test_a_run_opens_with_the_plots_that_its_trials_allow(results):
     by_size, of_faults = ["messages_by_n", "latency_by_n"], ["failure_patterns"]
     assert list_open(results) == ["patterns_by_n", *of_faults]
-    assert {"downtime_by_trial", "downtime_by_share", "leaders_by_time"} <= folded(results)
+    assert {"downtime_by_trial", "leaders_by_time"} <= folded(results)
     trials = results.trials
     assert list_open(results.select(trials["fault_spec"] == "none")) == by_size
     one_crash = results.select((trials["fault_spec"] == "leader-crash") & (trials["n"] == 3))
@@ -95,7 +96,7 @@ def test_simulated_loss_has_its_own_column_and_split_brain_is_no_success(tmp_pat
         for change in changes:
             rows.append(noticed(len(rows), fault=f"leader-crash+loss:{loss}", engine="simulate", wall_s=None, **change))
     run = read(tmp_path / "r", rows)
-    assert "simulated_succeeded_by_loss" in folded(run)
+    assert "simulated_succeeded_by_loss" in list_open(run)
     (succeeded,) = eb.draw(run, "simulated_succeeded_by_loss").axes
     assert succeeded.lines[0].get_xydata().tolist() == [[0.01, 100], [0.1, 50]]
     assert failures(run)[-2:] == ["200", "1 of 4"], "ms with two leaders, and trials without one"
@@ -103,7 +104,7 @@ def test_simulated_loss_has_its_own_column_and_split_brain_is_no_success(tmp_pat
     assert re.findall(r"(\d+)% loss,\sheartbeats\s\(simulated", written) == ["10"]
     monkeypatch.setattr(render, "FIGURES", [])
     page = build_report(run).read_text()
-    assert "split brain in 1 of 4" in page.partition('<details id="faults">')[2]
+    assert "split brain in 1 of 4" in page.partition('id="everything"')[2]
 
 
 @pytest.mark.usefixtures("no_figures")
@@ -118,7 +119,7 @@ def test_the_page_says_once_which_elections_the_suite_restarts(tmp_path, faults,
 def test_the_conditions_stand_once_on_the_page_and_a_figure_has_one_subtitle(results):
     page = build_report(results).read_text()
     captions = " ".join(re.findall("<figcaption>.*?</figcaption>", page, re.S))
-    assert "Read across at 50% for the median" in captions
+    assert "A dot is a trial" in captions
     assert "multiples of δ" not in captions
     assert re.search('id="conditions".*multiples of δ.*To repeat it', page, re.S)
     trials, links, marks = eb.draw(results, "messages_by_n").heading.subtitle.split(" · ")
@@ -130,16 +131,16 @@ def test_a_leader_crash_is_plotted_by_size_beside_first_elections_without_heartb
     options = {"algorithms": "bully,raft", "nodes": [3, 5], "faults": "none,leader-crash", "trials": 1}
     run = eb.run(profile="default", engine="simulate", out=tmp_path / "run", **options)
     labels = [axis.get_ylabel() for axis in eb.draw(run, "failover_by_n").axes]
-    assert labels == ["mean messages, log scale", "failover (ms)"]
+    assert labels == ["mean messages, log scale", "failover (ms), log scale"]
 
 
 @pytest.mark.parametrize(("factor", "is_shown"), [(1, False), (2, True)])
 def test_the_page_has_no_further_plot_of_identical_curves(tmp_path, monkeypatch, factor, is_shown):
-    draw_only(monkeypatch, "bytes_by_n")
+    draw_only(monkeypatch, "resources_by_n")
     rows = grid()
     for row in rows:
         row.messages, row.bytes = row.n, row.n * (factor if row.algorithm == "bully" else 1)
-    assert ('<figure id="bytes_by_n"' in build_report(read(tmp_path / "r", rows)).read_text()) == is_shown
+    assert ('<figure id="resources_by_n"' in build_report(read(tmp_path / "r", rows)).read_text()) == is_shown
 
 
 def test_split_brain_of_any_length_is_a_failure_and_only_a_violation_is_an_alarm(tmp_path, monkeypatch):
@@ -149,8 +150,8 @@ def test_split_brain_of_any_length_is_a_failure_and_only_a_violation_is_an_alarm
     run = read(tmp_path / "r", rows)
     page = build_report(run).read_text()
     assert failures(run) == ["1.00", "50.0", "700", "2,000"]
-    printed = re.findall(r"split brain for ([\d.,]+ m?s)</mark>", page)
-    assert printed[:4] == ["1.00 ms", "50.0 ms", "700 ms", "2.00 s"]
+    printed = [line["Two leaders, ms"] for line in list_lines(run)]
+    assert printed == ["1.00", "50.0", "700", "2,000"]
     assert not re.search('class="alarm"|class="warning">[^<]*split brain', page)
 
     rows[0].violations, rows[0].within_model = 1, True

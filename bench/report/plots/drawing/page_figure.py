@@ -66,7 +66,7 @@ CHARACTER = 0.083
 TITLE_CHARACTER = 0.076
 LINE_HEIGHT = 0.19
 ROW_HEIGHT = 0.3  # of a dot plot
-SMALL_PANEL: Size = (2.4, 2.45)  # two fit a phone, and four the page
+SMALL_PANEL: Size = (2.4, 2.45)  # two fit a phone, and five the page
 SMALL_MARGINS = Margins(left=0.77, below=0.5, right=0.08, above=0.5)  # for a title of two lines
 MAX_LINES = 8  # of a panel; more are split by topology
 MAX_PANELS = 24
@@ -124,7 +124,7 @@ def plot_table(  # noqa: PLR0913 (all but the table have defaults)
 ) -> ReportFigure:
     """Draw the panels of a table, two in a row. Those of one measure share their scale.
 
-    If they are `is_small`, four stand in a row, and each has one curve, whose label is its title.
+    If they are `is_small`, five stand in a row, and each has one curve, whose label is its title.
     """
     panels = [part for panel in table.panels for part in split_by_topology(table, panel)]
     drawings = [_prepare(table, panel, label, guides) for panel in panels[:max_panels]]
@@ -135,6 +135,8 @@ def plot_table(  # noqa: PLR0913 (all but the table have defaults)
         notes.append(f"{capitalize_title(format_heartbeats(table.results))}.")
     if any(panel.measure is IDLE_MESSAGES for panel in panels):
         notes += _name_unmeasured(table)
+    if is_small:
+        notes += _name_guides(drawings)
     if guides is None and _has_theorems(drawings):
         notes.append("A short bar marks the theorem's value.")
     # A file has no caption, so its subtitle explains any unusual marks
@@ -147,6 +149,14 @@ def plot_table(  # noqa: PLR0913 (all but the table have defaults)
     figure.notes = notes
     figure.panel_infos = [_describe_panel(table, drawing, title) for drawing in drawings]
     return figure
+
+
+def _name_guides(drawings: Iterable[Drawing]) -> Iterator[str]:
+    """Yield a sentence on the labelled guides, since a small panel has no room beside them."""
+    named = [guide for drawing in drawings for guide in drawing.guides if guide.label]
+    named.sort(key=lambda guide: guide.values[-1])
+    if named:
+        yield f"Dotted, from the lowest: {'; '.join(dict.fromkeys(it.label for it in named))}."
 
 
 def _name_unmeasured(table: AxisTable) -> Iterator[str]:
@@ -241,8 +251,6 @@ def _draw(heading: Heading, drawings: Sequence[Drawing], look: Look) -> ReportFi
 
 def _draw_small(heading: Heading, drawings: Sequence[Drawing], look: Look) -> ReportFigure:
     extents = _list_shared_extents(drawings)
-    for values in extents.values():  # room for the labels of the guides
-        values.append(10 * max(filter(math.isfinite, values), default=0))
     faults = [_name_fault(drawing.panel) for drawing in drawings]
     room = int(SMALL_PANEL[0] / TITLE_CHARACTER)
     titles = []
@@ -253,16 +261,12 @@ def _draw_small(heading: Heading, drawings: Sequence[Drawing], look: Look) -> Re
     size = (SMALL_PANEL[0], SMALL_PANEL[1] + more)
     margins = SMALL_MARGINS._replace(above=SMALL_MARGINS.above + more)
     with mpl.rc_context(enlarge_fonts() | _unless_changed(SMALL_MARKERS)):
-        figure, boxes = make_panel_figure(*heading, faults, size, 4, margins)
+        figure, boxes = make_panel_figure(*heading, faults, size, 5, margins)
         for axes, (panel, guides, _), title in zip(boxes, drawings, titles, strict=True):
             axes.set_ylabel(f"{panel.statistic.name} {label_measure(panel.measure)}")
             draw_panel(axes, panel, look, extents[panel.measure.name])
             _draw_guides(axes, panel, guides, look)
             axes.set_title(title)
-            # The curves rise, so this corner is free. The highest guide comes first
-            named = sorted((it for it in guides if it.label), key=lambda it: -it.values[-1])
-            corner: Any = {"transform": axes.transAxes, "va": "top", "color": GREY}
-            axes.text(0.02, 1, "\n".join(it.label for it in named), size="small", **corner)
     assert isinstance(figure, ReportFigure)
     figure.has_small_panels = True
     return figure
