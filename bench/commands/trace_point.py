@@ -20,7 +20,6 @@ from bench.report.data.points import (
 from bench.run_options import name_flag
 from bench.runs.engine_registry import get_engine
 from bench.runs.parse_options import parse_assignments, parse_names, split_words
-from bench.runs.plan.median_trials import Times
 from bench.runs.settings import print_notes
 from bench.runs.single_trial import read_trace, repeat_with_log
 from bench.runs.start_or_resume import describe_source_changes
@@ -60,14 +59,14 @@ def trace_point(folder: Path, options: Mapping[str, Any], out: Path | None) -> N
     if shown not in stored:
         caveat = "" if get_engine(log.engine).repeatable else ", and its times may differ"
         notes.append(f"the run did not keep its events, so it was repeated{caveat}")
-    if (slowest := point.choose_slowest()) != shown:
+    if (slowest := max(point.trials, key=point.get_time)) != shown:
         command = _format_lookup(folder, slowest)
         notes.append(f"the slowest is {_describe_trial(point, slowest)}: {command}")
     print_notes(notes)
 
 
 def _describe_trial(point: Point, trial: int) -> str:
-    time = point.times.get(trial, Times(math.inf)).plotted
+    time = point.get_time(trial)
     result = f"{point.measure.name.lower()} {format_time(time)}"
     return f"trial {trial} ({result if math.isfinite(time) else 'no agreed leader'})"
 

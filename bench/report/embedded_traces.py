@@ -26,8 +26,8 @@ def list_played(book: Results) -> pd.DataFrame:
     """
     cells = select_cells(book, book.plotted.list_conditions(), needs_events=True)
     trials = select_median_trials(cells).trials
-    order = [conditions.name for conditions in cells.list_conditions()]
-    trials = trials.sort_values("fault", key=lambda names: names.map(order.index), kind="stable")
+    orders = {"fault": [it.name for it in cells.list_conditions()], "algorithm": book.algorithms}
+    trials = trials.sort_values([*orders], key=lambda it: it.map(orders[str(it.name)].index))
     return trials[["fault", "algorithm", "n", "trial"]]
 
 

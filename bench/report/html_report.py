@@ -71,9 +71,9 @@ def _suggest_trace(results: Results) -> str:
     cells = select_cells(book, list_explained(book, False)[-1:], needs_events=False)
     if cells.valid.empty:
         return ""
-    trial = cells.valid["trial"].iloc[0]
-    points = list_points(results)
-    (point,) = (it for it in points if trial in it.trials["trial"].to_numpy())
+    shown = cells.valid.iloc[0]
+    points = list_points(results.select(results.trials["n"] == shown["n"]))
+    (point,) = (it for it in points if shown["trial"] in it.trials)
     return format_command("trace", shorten_run_path(results.folder), *name_point(point, points))
 
 

@@ -2,11 +2,11 @@
 
 import math
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from itertools import repeat
 from typing import NamedTuple
 
 import pandas as pd
 
+from bench.report.data.grouping import Values
 from bench.report.data.measures import DOWNTIME, FAILOVER, LATENCY, Measure
 from bench.report.data.results import Results, once
 from bench.run_options import CONDITION_OPTIONS, RUN_OPTIONS, name_flag
@@ -21,6 +21,10 @@ FLAG_COLUMNS = {
     "faults": "fault_spec",
     **{name: OPTION_COLUMNS.get(name, it.column) for name, it in CONDITION_OPTIONS.items()},
 }
+READ_COLUMNS = (
+    *("trial", "parameters", "fault", "finished", "detect_s"),
+    *(measure.column for measure in (LATENCY, DOWNTIME, FAILOVER)),
+)
 ALWAYS_NAMED = ("algorithms", "nodes", "faults")
 
 
@@ -29,60 +33,60 @@ class Point(NamedTuple):
 
     # By the name of an option, or by `algorithm.parameter`; an empty string if it was not set
     flags: dict[str, str]
-    trials: pd.DataFrame  # the valid ones
     measure: Measure  # the time that its plots show
-
-    @property
-    def times(self) -> dict[int, Times]:
-        """Return the times of each trial that the median includes, by its number."""
-        counted = self.trials if self.measure is DOWNTIME else self.trials[self.trials["finished"]]
-        counted = counted.dropna(subset=self.measure.column)
-        lead_ins = counted["detect_s"].fillna(0) if self.measure is LATENCY else repeat(0.0)
-        times = map(Times, counted[self.measure.column], lead_ins)
-        return dict(zip(counted["trial"], times, strict=True))
+    trials: list[int]  # the numbers of the valid ones
+    times: dict[int, Times]  # of those that the median includes
 
     def choose_median(self, stored: Collection[int]) -> int:
         """Return the trial nearest to the median; of two as near, one whose events are stored."""
-        times = self.times
-        if not times:
-            return int(self.trials["trial"].min())
-        stored_first = sorted(times, key=lambda trial: (trial not in stored, trial))
-        return find_nearest_to_median(times, stored_first)
+        stored_first = sorted(self.times, key=lambda trial: (trial not in stored, trial))
+        return find_nearest_to_median(self.times, stored_first) if self.times else self.trials[0]
 
     def choose_stored(self, stored: Collection[int]) -> int | None:
         """Return the trial nearest to the median among those whose events are stored, if any."""
-        times = self.times
-        possible = [trial for trial in sorted(times) if trial in stored]
-        if possible:
-            return find_nearest_to_median(times, possible)
-        return min(set(self.trials["trial"]).intersection(stored), default=None)
+        if possible := [trial for trial in sorted(self.times) if trial in stored]:
+            return find_nearest_to_median(self.times, possible)
+        return next((trial for trial in self.trials if trial in stored), None)
 
-    def choose_slowest(self) -> int:
-        """Return the trial with the longest time. One that elected no leader is the slowest."""
-        times = self.trials.set_index("trial")[self.measure.column]
-        elected = self.trials.set_index("trial")["elected"]
-        times = times.mask(times.isna() & ~elected, math.inf).fillna(0)
-        return int(times.index[int(times.argmax())])
+    def get_time(self, trial: int) -> float:
+        """Return the plotted time (s) of a trial; it is infinite if the trial never finished."""
+        return self.times[trial].plotted if trial in self.times else math.inf
 
 
 @once
 def list_points(run: Results) -> list[Point]:
-    """List the points of the algorithms. Only those of a whole run have flags that can be typed."""
+    """List the points of the algorithms. Only in a whole run do they have flags to type."""
     trials = run.valid[~run.valid["real"]]
+    # A data frame for each point would take a sixth of the time of a report
+    columns = {name: trials[name].to_numpy() for name in (*FLAG_COLUMNS.values(), *READ_COLUMNS)}
+    groups = trials.groupby(["algorithm", "parameters", "n", "fault"], sort=False).indices
     points = []
-    for _, own in trials.groupby(["algorithm", "parameters", "n", "fault"], sort=False):
-        first = own.iloc[0]
-        flags = {name: _format_flag(first[column]) for name, column in FLAG_COLUMNS.items()}
-        for name, value in split_parameters(first["parameters"]).items():
-            flags[f"{first['algorithm']}.{name}"] = value
-        time = DOWNTIME if run.has_downtime else FAILOVER
-        is_first = run.conditions(first["fault"]).is_first
-        points.append(Point(flags, own, LATENCY if is_first else time))
+    for rows in sorted(groups.values(), key=min):
+        own = {name: values[rows] for name, values in columns.items()}
+        measure = DOWNTIME if run.has_downtime else FAILOVER
+        if run.conditions(own["fault"][0]).is_first:
+            measure = LATENCY
+        times = _read_times(own, measure)
+        points.append(Point(_read_flags(own), measure, own["trial"].tolist(), times))
     return points
 
 
-def _format_flag(value: object) -> str:
-    return "" if pd.isna([value]).all() else str(value)
+def _read_flags(columns: Mapping[str, Values]) -> dict[str, str]:
+    values = {name: columns[column][0] for name, column in FLAG_COLUMNS.items()}
+    flags = {name: "" if pd.isna(value) else str(value) for name, value in values.items()}
+    for name, value in split_parameters(columns["parameters"][0]).items():
+        flags[f"{flags['algorithms']}.{name}"] = value
+    return flags
+
+
+def _read_times(columns: Mapping[str, Values], measure: Measure) -> dict[int, Times]:
+    times = {}
+    rows = (columns[name] for name in ("trial", "finished", measure.column, "detect_s"))
+    for trial, has_finished, time, detection in zip(*rows, strict=True):
+        if not pd.isna(time) and (has_finished or measure is DOWNTIME):
+            has_lead_in = measure is LATENCY and not pd.isna(detection)
+            times[int(trial)] = Times(float(time), float(detection) if has_lead_in else 0.0)
+    return times
 
 
 def list_distinguishing(point: Point, others: Sequence[Point]) -> dict[str, str]:

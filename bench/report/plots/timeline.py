@@ -23,6 +23,7 @@ from bench.report.plots.drawing.page_figure import (
 )
 from bench.report.plots.drawing.style import ON_OUTCOME, OUTCOME_COLOURS
 from bench.report.table.outcomes import Outcome, name_two_leaders
+from bench.report.table.sections import list_sections
 from bench.runs.storage.reader import read_events
 from bench.trace.figure_style_and_save import GREY
 from bench.trial.events import FAULT_EVENTS, Log
@@ -200,6 +201,7 @@ def plot_median_trials(results: Results) -> Figure:
     """Plot the leaders of one trial of each algorithm against the time (ms) since the fault."""
     trials = results.trials
     panels = defaultdict[str, list[Strip]](list)
+    titles = {section.key: section.title for section in list_sections(results)}
 
     def order(names: "pd.Series[str]") -> "pd.Series[int]":
         return names.map(list(results.variants).index)
@@ -213,7 +215,7 @@ def plot_median_trials(results: Results) -> Figure:
         ):
             log = read_events(results.folder, trial)
             strip = Strip(results.variant(name).label, log, has_quorum)
-            panels[f"{conditions.heading}, n = {n:,}"].append(strip)
+            panels[f"{titles[conditions.name, n]}, n = {n:,}"].append(strip)
     time = "downtime" if results.has_downtime else "failover time"
     engines = join_names(ENGINE_LABELS[engine] for engine in trials["engine"].unique())
     return plot_timelines(panels, f"The stored trial nearest to the median {time}, {engines}")

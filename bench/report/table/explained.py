@@ -53,6 +53,7 @@ def select_cells(book: Results, chosen: Iterable[Conditions], needs_events: bool
     return plotted.select(trials["n"] == trials["fault"].map(sizes))
 
 
+@once
 def select_median_trials(cells: Results) -> Results:
     """Select of each cell the trial that is nearest to its median, among those with events."""
     stored = _list_stored(cells.whole)
