@@ -32,6 +32,7 @@ from bench.trial.events import Log
 from bench.trial.faults.parser import format_joined, parse_faults
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import algorithm_label, format_time
+from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.parameter_units import normalize_value
 from bench.trial.resolve import is_users_code
 
@@ -48,14 +49,14 @@ def trace_point(folder: Path, options: Mapping[str, Any], out: Path | None) -> N
     if shown in stored:
         log = read_trace(folder, shown, out)
     else:
-        log = _repeat(folder, shown, point.flags["algorithms"], options.get("algorithms", ""))
+        log = _repeat(folder, shown, point.flags["algorithms"], _list_own_code(options))
     show(log, out)
 
     scenario = log.scenario
     what = f"{log.label or algorithm_label(scenario.algorithm)}, n={scenario.n}, {scenario.fault}"
-    rank = "the median" if shown == median else "the stored one nearest to the median"
-    trials = pluralize(len(point.trials), "trial")
-    notes = [f"{what}: this is {_describe_trial(point, shown)}, {rank} of {trials}"]
+    which = "the nearest" if shown == median else "the nearest stored one"
+    rank = f"of {pluralize(len(point.trials), 'trial')}, {which} to the median"
+    notes = [f"{what}: this is {_describe_trial(point, shown)}; {rank}"]
     if shown not in stored:
         caveat = "" if get_engine(log.engine).repeatable else ", and its times may differ"
         notes.append(f"the run did not keep its events, so it was repeated{caveat}")
@@ -69,6 +70,12 @@ def _describe_trial(point: Point, trial: int) -> str:
     time = point.get_time(trial)
     result = f"{point.measure.name.lower()} {format_time(time)}"
     return f"trial {trial} ({result if math.isfinite(time) else 'no agreed leader'})"
+
+
+def _list_own_code(options: Mapping[str, Any]) -> str:
+    """Return the names after `-a` that allow to load a user's code; a label does not."""
+    names = split_words(options.get("algorithms", ""))
+    return ",".join(name for name in names if is_users_code(name) or "." in name)
 
 
 def _choose_stand_in(point: Point, stored: Sequence[int]) -> int:
@@ -111,17 +118,8 @@ def find_point(points: Sequence[Point], options: Mapping[str, Any]) -> Point:
     """Return the only point that has the values of these options."""
     if not points:
         raise BadInputError("the run has no valid trial of an algorithm, and so none to trace")
-    typed = dict(_read_flags(options))
-    for name, value in typed.items():
-        alike = [it for it in points if _is_same(name, value, it.flags.get(name, ""))]
-        if not alike and name == "faults":
-            alike = [it for it in points if _abbreviates(value, it.flags[name])]
-        if not alike:
-            values = _list_values(name, [point.flags for point in points])
-            choice = f"choose from {_list_some(values, ' | ')}" if values else "leave it out"
-            flag = format_arguments(*format_flags({name: value}))
-            raise BadInputError(f"{flag}: the run has no such point; {choice}")
-        points = alike
+    for name, value in _read_flags(options):
+        points = _narrow(points, name, value)
     # One that differs only by what it does not set, such as a parameter, has no flag of its own
     choices = [list_distinguishing(point, points) for point in points]
     plain = [point for point, flags in zip(points, choices, strict=True) if not flags]
@@ -131,6 +129,17 @@ def find_point(points: Sequence[Point], options: Mapping[str, Any]) -> Point:
         numbers = _list_some([str(it.choose_median(())) for it in plain], ", ")
         raise BadInputError(f"no flag tells these points apart; name a median trial: {numbers}")
     raise BadInputError(f"{len(points)} points match; {_ask_for_flags(choices)}")
+
+
+def _narrow(points: Sequence[Point], name: str, typed: str) -> list[Point]:
+    """Return the points that have the value of a flag, or else one that it stands for."""
+    for matches in (_is_same, _abbreviates):
+        if alike := [it for it in points if matches(name, typed, it.flags.get(name, ""))]:
+            return alike
+    values = _list_values(name, [point.flags for point in points])
+    choice = f"choose from {_list_some(values, ' | ')}" if values else "leave it out"
+    flag = format_arguments(*format_flags({name: typed}))
+    raise BadInputError(f"{flag}: the run has no such point; {choice}")
 
 
 def _ask_for_flags(choices: Sequence[Mapping[str, str]]) -> str:
@@ -156,9 +165,10 @@ def _list_some(values: Sequence[str], separator: str) -> str:
 
 def _read_flags(options: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     """Yield the typed options under the names that a point has for them, in its order."""
-    for name in options.keys() - {*FLAG_COLUMNS, "param"}:
-        hint = "write it into --faults, as in loss:0.1" if name == "loss" else "leave it out"
-        raise BadInputError(f"{name_flag(name)}: it names no point of a run; {hint}")
+    for name in options.keys() - {*FLAG_COLUMNS, "loss", "param"}:
+        raise BadInputError(f"{name_flag(name)}: it names no point of a run; leave it out")
+    if "loss" in options:  # first, since the faults may then be typed without it
+        yield "loss", options["loss"]
     for name in filter(options.__contains__, FLAG_COLUMNS):
         yield name, ",".join(split_words(options[name])) if name != "topology" else options[name]
     for owner, name, text in parse_assignments(options.get("param", ())):
@@ -183,7 +193,14 @@ def _is_same(name: str, typed: str, stored: str) -> bool:
     return False
 
 
-def _abbreviates(typed: str, stored: str) -> bool:
-    """Return whether a typed fault is a stored one without its last parameters, or its alias."""
-    is_alias = read_fault(typed).is_leader_crash and read_fault(stored).is_leader_crash
-    return is_alias or stored.startswith((f"{typed},", f"{typed}:"))
+def _abbreviates(name: str, typed: str, stored: str) -> bool:
+    """Return whether a typed value is a shorter name of a stored one, as the report may use."""
+    match name:
+        case "algorithms":
+            return typed.lower() == algorithm_label(stored).lower()
+        case "initiators":
+            return typed == "one" and stored in (SPREAD, "random:1")
+        case "faults":
+            is_alias = read_fault(typed).is_leader_crash and read_fault(stored).is_leader_crash
+            return is_alias or stored.startswith((f"{typed},", f"{typed}:", f"{typed}+"))
+    return False

@@ -11,10 +11,13 @@ from bench.trial.events import Log
 from bench.trial.execution_record import EventKind
 from bench.trial.failure_detector import Suspicion
 from bench.trial.format_names_and_units import format_ms
+from bench.trial.leader_periods import list_periods
 
 # These occur in small pieces all along a path, so each is given as one sum
 SUMMED_KINDS = (PartKind.DISK, PartKind.CPU, PartKind.NODE)
 TOO_MANY_EVENTS = "The critical path is unknown: the trial has too many events to keep."
+MIN_OVERLAP_S = 1e-9  # the last period of a log lasts so long at least
+MIN_REPEATS = 3  # two rounds, as after a split vote, are easier to read one by one
 MAX_CYCLE = 8  # groups in a sequence that is written once, with how often it repeats
 
 
@@ -50,25 +53,25 @@ def group_parts(parts: Sequence[Part]) -> list[Group]:
 
 def _join_cycles(groups: Sequence[Group]) -> Iterator[Group]:
     """Yield the groups, but a sequence that repeats as one, such as the rounds of a livelock."""
-    names = [group.name for group in groups]
+    names = [(group.parts[0].kind, group.name) for group in groups]
     place = 0
     while place < len(groups):
         length, times = _find_cycle(names[place:])
         end = place + length * times
-        name = names[place]
+        name = ", ".join(group.name for group in groups[place : place + length])
         if times > 1:
-            name = f"({', '.join(names[place : place + length])}) ×{times}"
+            name = f"({name}) ×{times}"
         yield Group(name, [part for group in groups[place:end] for part in group.parts])
         place = end
 
 
-def _find_cycle(names: Sequence[str]) -> tuple[int, int]:
+def _find_cycle(names: Sequence[tuple[PartKind, str]]) -> tuple[int, int]:
     """Return the length of the sequence with which the names begin, and how often it occurs."""
     for length in range(2, min(MAX_CYCLE, len(names)) + 1):
         times = 1
         while names[times * length : (times + 1) * length] == names[:length]:
             times += 1
-        if times > 1:
+        if times >= MIN_REPEATS:
             return length, times
     return 1, 1
 
@@ -90,31 +93,68 @@ def list_causes(log: Log) -> list[str]:
     """
     if log.timeless or not log.classes:
         return []
-    return [*describe_path(find_critical_path(log), log.began), *describe_messages(log)]
+    return [*describe_path(log), *describe_two_leaders(log), *describe_messages(log)]
 
 
-def describe_path(path: CriticalPath, zero: int) -> Iterator[str]:
-    """Yield a heading for each outage and a line for each part; times count from `zero` (ns)."""
+def describe_path(log: Log) -> Iterator[str]:
+    """Yield a heading for each outage, and a line for each of its parts."""
+    path = find_critical_path(log)
     if path.why_unknown:
         yield f"The critical path is unknown: {path.why_unknown}."
     elif not path.outages:
         yield "No downtime, and so no critical path: a quorum always followed a leader."
     for number, parts in enumerate(path.outages, 1):
-        length = f"{format_ms(sum(part.seconds for part in parts))} ms"
-        if path.lead_in:
-            latency = format_ms(path.seconds - path.lead_in / 1e9)
-            yield f"Critical path of the first election: {length}, with a latency of {latency} ms"
-        elif path.is_first:
-            yield f"Critical path of the first election: {length}"
-        elif len(path.outages) == 1:
-            yield f"Critical path of the downtime: {length}"
-        else:
-            start = f"at {format_ms((parts[0].begin - zero) / 1e9)} ms"
-            yield f"Critical path of outage {number} of {len(path.outages)}, {start}: {length}"
+        if parts and parts[0].kind is PartKind.NO_LEADER:
+            yield from _describe_endless(log, parts[0])
+            continue
+        yield _format_heading(log, path, number)
         groups = [*group_parts(parts), *sum_parts(parts)]
         width = max((len(group.kinds) for group in groups), default=0)
         for group in groups:
             yield f"{format_ms(group.seconds):>11} ms  {group.kinds:{width}}  {group.name}"
+    if path.lacks_agreement:
+        yield "The trial ended before all nodes agreed on one leader."
+
+
+def _format_heading(log: Log, path: CriticalPath, number: int) -> str:
+    parts = path.outages[number - 1]
+    length = f"{format_ms(sum(part.seconds for part in parts))} ms"
+    if path.lead_in:
+        latency = format_ms(path.seconds - path.lead_in / 1e9)
+        return f"Critical path of the first election: {length}, with a latency of {latency} ms"
+    if path.is_first:
+        return f"Critical path of the first election: {length}"
+    if len(path.outages) == 1:
+        return f"Critical path of the downtime: {length}"
+    start = _format_moment(log, parts[0].begin)
+    return f"Critical path of outage {number} of {len(path.outages)}, at {start}: {length}"
+
+
+def _format_moment(log: Log, time: int) -> str:
+    """Format a time (ns) as the lines of the events do: since the measured interval began."""
+    return f"{format_ms((time - log.began) / 1e9)} ms"
+
+
+def _describe_endless(log: Log, outage: Part) -> Iterator[str]:
+    """Say that an outage never ended, and which lost message it may have waited for."""
+    start = _format_moment(log, outage.begin)
+    yield f"No leader from {start} until the trial ended, and so no critical path."
+    kinds = {event.message: event.kind for event in log.events if event.what == EventKind.SEND}
+    drops = (it for it in log.events if it.what == EventKind.DROP and it.time >= outage.begin)
+    lost = [it for it in drops if log.classes.get(kinds.get(it.message, "")) != "detector"]
+    if lost:
+        last = lost[-1]
+        link = f"from {log.scenario.ids[last.node]} to {log.scenario.ids[last.peer]}"
+        which = f"{kinds.get(last.message, 'one')} {link}, at {_format_moment(log, last.time)}"
+        yield f"The network lost {pluralize(len(lost), 'message')} meanwhile; the last: {which}."
+
+
+def describe_two_leaders(log: Log) -> Iterator[str]:
+    """Yield for how long several nodes led, which is no downtime and so on no path."""
+    periods = list_periods(log, log.elects_by_majority)
+    overlap = sum(it.seconds for it in periods if len(it.leaders) > 1 and it.end > log.began)
+    if overlap > MIN_OVERLAP_S and not log.left_out:
+        yield f"Two or more nodes led at the same time for {format_ms(overlap)} ms."
 
 
 def describe_messages(log: Log) -> Iterator[str]:

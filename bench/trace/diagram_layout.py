@@ -14,7 +14,7 @@ import msgspec
 import numpy as np
 
 from algorithms.model import Id, Position
-from bench.trace.narration import describe_without_heartbeats
+from bench.trace.narration import describe_without_heartbeats, find_hidden_heartbeats
 from bench.trial.critical_path import PartKind, find_critical_path
 from bench.trial.events import Event, Log, Span
 from bench.trial.execution_record import FOREVER, EventKind
@@ -122,7 +122,7 @@ def make_diagram_data(log: Log) -> DiagramData:
         log.engine_label,
     )
     subtitle = log.outcome
-    if hidden := len(log.heartbeats):
+    if hidden := len(find_hidden_heartbeats(log)):
         subtitle += f", {hidden:,} heartbeats not shown"
     if log.timeless:
         unit = log.clock
@@ -241,7 +241,7 @@ def _list_arrows(events: Sequence[Event], places: TimePositions) -> list[Arrow]:
 
 
 def _place_path(log: Log, places: TimePositions) -> list[Line]:
-    """Return the critical path of each outage, also where it takes a heartbeat without an arrow."""
+    """Return the critical path of each outage."""
     sends = {event.message: event for event in log.events if event.what == EventKind.SEND}
     lines = []
     for outage in find_critical_path(log).outages:

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 
 from algorithms.model import Id, Position
+from bench.trial.critical_path import PartKind, find_critical_path
 from bench.trial.events import EVENT_TEMPLATES, MESSAGE_EVENTS, REACTION_EVENTS, Event, Log
 from bench.trial.execution_record import EventKind
 from bench.trial.network.link_sets import format_links
@@ -78,11 +79,32 @@ def group_steps(described: Iterable[DescribedEvent]) -> list[list[DescribedEvent
 
 
 def describe_without_heartbeats(log: Log) -> list[DescribedEvent]:
-    """Describe a trial's events. If it has heartbeats, omit them and timers that do no more."""
-    steps = group_steps(describe_events(log.non_heartbeat_events, log.scenario.ids))
+    """Describe a trial's events. If it has heartbeats, omit them and timers that do no more.
+
+    Those that are parts of the critical path stay.
+    """
+    timers = {id(event) for event in _list_critical(log, PartKind.TIMER)}
+    hidden = find_hidden_heartbeats(log)
+    events = [it for it in log.events if it.what not in MESSAGE_EVENTS or it.message not in hidden]
+    steps = group_steps(describe_events(events, log.scenario.ids))
+
+    def is_idle(last: Event) -> bool:
+        return last.what == EventKind.TIMER and id(last) not in timers
+
     if log.heartbeats:
-        steps = [step for step in steps if step[-1][0].what != EventKind.TIMER]
+        steps = [step for step in steps if not is_idle(step[-1][0])]
     return list(chain.from_iterable(steps))
+
+
+def find_hidden_heartbeats(log: Log) -> frozenset[tuple[Position, int]]:
+    """Return the ids of the heartbeats that are no hop of the critical path."""
+    return log.heartbeats - {event.message for event in _list_critical(log, PartKind.LINK)}
+
+
+def _list_critical(log: Log, kind: PartKind) -> list[Event]:
+    """List the events at which the critical path's parts of one kind end."""
+    parts = find_critical_path(log).parts
+    return [log.events[it.event] for it in parts if it.kind is kind and it.event is not None]
 
 
 def group_violations(log: Log) -> dict[int, list[str]]:

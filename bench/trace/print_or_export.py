@@ -9,7 +9,11 @@ from bench._support.plural import pluralize
 from bench.errors import BadInputError
 from bench.trace.causes import list_causes
 from bench.trace.exports import format_perfetto, format_shiviz
-from bench.trace.narration import describe_without_heartbeats, group_violations
+from bench.trace.narration import (
+    describe_without_heartbeats,
+    find_hidden_heartbeats,
+    group_violations,
+)
 from bench.trial.events import LINK_EVENTS, MESSAGE_EVENTS, Log
 from bench.trial.row import DEADLOCK
 
@@ -41,7 +45,7 @@ def format_trace(log: Log) -> str:
         what += ", virtual clock"
     counts = f"{pluralize(log.messages, 'message')}, {pluralize(log.violations, 'violation')}"
     lines = [f"{what}, seed {scenario.seed}: {end}, {counts}"]
-    if hidden := len(log.heartbeats):
+    if hidden := len(find_hidden_heartbeats(log)):
         lines.append(f"{hidden} heartbeats are not shown, nor timers without another effect")
     lines.append(f"{log.clock:>20}")
 

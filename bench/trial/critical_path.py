@@ -63,6 +63,7 @@ class CriticalPath(NamedTuple):
     events: frozenset[int] = frozenset()  # the indices of the events on it
     lead_in: int = 0  # of a first election: the detection (ns) that its latency leaves out
     why_unknown: str = ""
+    lacks_agreement: bool = False  # whether a leader served in the end, but not all nodes knew it
 
     @property
     def parts(self) -> list[Part]:
@@ -123,7 +124,9 @@ def _explain_downtime(log: Log) -> CriticalPath:
         else:
             detected = _find_first_timeout(parts) if log.has_own_heartbeats else 0
         outages.append(_mark_detection(parts, detected))
-    return CriticalPath(False, outages, frozenset(visited))
+    has_leader = not outages or outages[-1][0].kind is not PartKind.NO_LEADER
+    lacks_agreement = has_leader and log.leader is None
+    return CriticalPath(False, outages, frozenset(visited), lacks_agreement=lacks_agreement)
 
 
 def _list_outages(log: Log) -> Iterator[tuple[int, int, bool]]:
@@ -137,7 +140,8 @@ def _list_outages(log: Log) -> Iterator[tuple[int, int, bool]]:
         begin = max(int(outage[0].begin), log.counted_from)
         has_ended = outage[-1] is not periods[-1] and outage[-1].end <= limit
         end = int(outage[-1].end) if has_ended else limit
-        if not is_served and begin < end:
+        # The trial may end in the instant of its last outage, as when all nodes crash
+        if not is_served and (begin < end or (begin == end and not has_ended)):
             yield begin, end, has_ended
 
 
@@ -273,7 +277,9 @@ class PathWalker:
         if send is None:
             raise MissingCauseError("the log lacks the send of a message")
         self.add_wait(index)
-        self.add(PartKind.LINK, send.kind, send.effect_time + send.disk, index)
+        left = send.effect_time + send.disk
+        name = f"rest of {send.kind}" if left < self.begin else send.kind
+        self.add(PartKind.LINK, name, left, index)
         sent = self.order.sends[event.message]
         self.add(PartKind.DISK, "to stable storage", send.effect_time, sent)
         return sent
@@ -284,7 +290,7 @@ class PathWalker:
         if origin is None:
             raise MissingCauseError("this older log does not say which step set a timer")
         self.add_wait(index)
-        name = f"{event.text} timer"
+        name = f"timer {event.text}" if event.text.isdecimal() else f"{event.text} timer"
         # Timers that ran before the winner could win are no cause: it had to wait anyway
         if self.repair is not None and origin.time < self.events[self.repair].time:
             self.add(PartKind.TIMER, name, self.events[self.repair].time, index)
@@ -297,7 +303,10 @@ class PathWalker:
         event = self.events[index]
         fault = self.order.find_fault(event.node, peer, event.time)
         since = self.begin if fault is None else self.events[fault].time
-        self.add(PartKind.DETECTION, "failure detector", since, index)
+        # Only a suspicion waits for the timeout. All else goes out with the next heartbeats
+        is_heartbeat = event.what == EventKind.SEND and peer == event.peer
+        name = "until the next heartbeat" if is_heartbeat else "failure detector"
+        self.add(PartKind.DETECTION, name, since, index)
         return fault
 
 

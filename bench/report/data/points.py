@@ -11,6 +11,7 @@ from bench.report.data.measures import DOWNTIME, FAILOVER, LATENCY, Measure
 from bench.report.data.results import Results, once
 from bench.run_options import CONDITION_OPTIONS, RUN_OPTIONS, name_flag
 from bench.runs.plan.median_trials import Times, find_nearest_to_median
+from bench.trial.faults.spec import read_fault
 from bench.trial.parameter_units import split_parameters
 from bench.trial.row import OPTION_COLUMNS
 
@@ -74,6 +75,8 @@ def list_points(run: Results) -> list[Point]:
 def _read_flags(columns: Mapping[str, Values]) -> dict[str, str]:
     values = {name: columns[column][0] for name, column in FLAG_COLUMNS.items()}
     flags = {name: "" if pd.isna(value) else str(value) for name, value in values.items()}
+    loss = read_fault(flags["faults"]).values.get("loss")
+    flags["loss"] = f"{loss.number:g}" if loss else "0"
     for name, value in split_parameters(columns["parameters"][0]).items():
         flags[f"{flags['algorithms']}.{name}"] = value
     return flags

@@ -41,6 +41,7 @@ MAX_SINGLE_HOPS = 12  # more in a row are one block, with their number
 MIN_SHOWN_FRACTION = 0.04  # of its path, below which an outage or the CPU time is not named
 MAX_NAMED_GROUPS = 4  # of a run of hops
 MAX_PANELS = 6
+NO_DOWNTIME = "no downtime"
 FIRST_SCHEMA_WITH_WAITS = 10
 SAME_TIME = 0.05  # paths with the same steps are alike if their times differ by less
 
@@ -62,13 +63,13 @@ def plot_other_critical_paths(cells: Results) -> Figure:
     harmless = []
     for section in list_sections(cells):
         paths = _read_paths(cells, section.conditions.name)
-        if not any(path.outages or path.why_unknown for path in paths.values()):
+        if all(describe_path(path) == NO_DOWNTIME for path in paths.values()):
             harmless.append(section.title)
         elif _are_alike(paths, _read_paths(usual, reference.conditions.name)):
             alike.append(section.title)
         else:
             sections.append(section)
-    title = "Where the time goes under the other faults"
+    title = "Where the time goes under other faults and conditions"
     figure = _plot_sections(cells, sections[:MAX_PANELS] or list_sections(cells)[:1], title)
     if alike:
         figure.notes.append(f"The same steps as under {reference.title}: {'; '.join(alike)}.")
@@ -92,6 +93,7 @@ def _are_alike(paths: Paths, others: Paths) -> bool:
 
     return paths.keys() == others.keys() and all(
         name_steps(path) == name_steps(others[name])
+        and path.lacks_agreement == others[name].lacks_agreement
         and math.isclose(path.seconds, others[name].seconds, rel_tol=SAME_TIME)
         for name, path in paths.items()
     )
@@ -168,13 +170,14 @@ def describe_path(path: CriticalPath) -> str:
     """Name the parts in order, as in `failure detector 245 ms → Coordinator 20 ms`."""
     if path.why_unknown:
         return f"unknown: {path.why_unknown}"
-    return "; then ".join(map(_describe_outage, _list_visible(path))) or "no downtime"
+    words = "; then ".join(map(_describe_outage, _list_visible(path))) or NO_DOWNTIME
+    return f"{words}; not all nodes agreed" if path.lacks_agreement else words
 
 
 def _describe_outage(parts: Sequence[Part]) -> str:
     if parts and parts[0].kind is PartKind.NO_LEADER:
         return "no leader until the trial ended"
-    steps = []
+    steps = list[str]()
     sums = []
     for kinds, alike in groupby(_list_named(parts), lambda it: {part.kind for part in it.parts}):
         groups = list(alike)

@@ -117,12 +117,11 @@ def explained_counts(run: Results) -> Results:
 
 
 def other_explained_times(run: Results) -> Results:
-    """Select each further fault once, under the first of its conditions."""
+    """Select the faults with stored events that the open page does not explain."""
     book = run.textbook
-    by_fault = {it.fault: it for it in reversed(book.plotted.list_conditions()) if not it.is_first}
-    for shown in list_explained(book, True):
-        by_fault.pop(shown.fault, None)
-    return select_cells(book, by_fault.values(), needs_events=True)
+    shown = [it.name for it in list_explained(book, True)]
+    others = [it for it in book.plotted.list_conditions() if it.name not in shown]
+    return select_cells(book, (it for it in others if not it.is_first), needs_events=True)
 
 
 def median_trials(run: Results) -> Results:

@@ -15,8 +15,8 @@ from bench.report.table.explained import order_rows
 from bench.report.table.sections import Section, list_sections
 
 # Not by algorithm, so that one legend explains all bars
-COLOURS = {"election": "#4F93C4", "announcement": "#E0A23C"}
-MEANINGS = {"election": "to decide", "announcement": "to announce"}
+COLOURS = {"election": "#2E8B7F", "announcement": "#A5CF7A", "detector": "#C9CEDA"}
+MEANINGS = {"election": "to decide", "announcement": "to announce", "detector": "suspicions"}
 
 
 def plot_messages_by_kind(cells: Results) -> Figure:
@@ -43,9 +43,13 @@ def _make_panel(cells: Results, section: Section) -> BarPanel:
         if names_suspicions and cell.has_value:
             count = cell.format_value(cell.omitted) if cell.omitted else "no"
             bar = bar._replace(words=f"{bar.words}, and {count}{NO_BREAK}suspicions")
+        if cell.omitted and cell.has_value:
+            # Without them, an algorithm that leaves the work to the detector would look cheap
+            suspicions = Block(cell.omitted, COLOURS["detector"], f"{count} suspicions")
+            bar = bar._replace(blocks=[*bar.blocks, suspicions])
         bars.append(bar)
-    classes = set(kinds["class"])
-    legend = [Patch(color=COLOURS[it], label=MEANINGS[it]) for it in COLOURS if it in classes]
+    used = {block.colour for bar in bars for block in bar.blocks}
+    legend = [Patch(color=it, label=MEANINGS[kind]) for kind, it in COLOURS.items() if it in used]
     title = f"{section.title}, {pluralize(section.n, 'node')}"
     return BarPanel(title, "mean messages", bars, legend)
 

@@ -17,6 +17,7 @@ from bench.report.table.grids import Grid, GridColumn, Tone
 from bench.report.table.overview import Overview
 from bench.report.table.patterns import make_pattern_chart
 from bench.report.table.sections import Section, list_sections
+from bench.report.table.warnings import describe_disconnection
 from bench.trial.format_names_and_units import capitalize_title
 
 
@@ -62,6 +63,7 @@ def tabulate_simulation(overview: Overview) -> SimulationTable:
     grid = overview.grid._replace(columns=columns)
     notes = [*overview.notes, *define_terms(overview.book, [column.head for column in columns])]
     notes += explain_outcomes([grid])
+    notes += filter(None, [describe_disconnection(overview.sheet.results)])
     return SimulationTable(overview.format_headline(shown), grid, list(dict.fromkeys(notes)))
 
 

@@ -108,7 +108,10 @@ def choose_explained_size(overview: int, sizes: Collection[int]) -> int:
 
 
 def choose_cells(planned: Schedule) -> list[CellIndex]:
-    """List a cell for each algorithm and fault, at the size at which the report explains it."""
+    """List a cell for each algorithm and fault, at the size at which the report explains it.
+
+    Of a sweep of a condition, such as the link delay, it lists both ends.
+    """
     cells = [cell for cell in planned.list_cells() if cell.block not in planned.shapes]
     # The overview shows the size with the most cells, and of several the largest
     counts = Counter(planned.blocks[cell.block].n for cell in cells)
@@ -118,10 +121,16 @@ def choose_cells(planned: Schedule) -> list[CellIndex]:
         grid = planned.blocks[cell.block].grid
         return grid.ids != "random", grid.initiators != "all"
 
-    by_size = defaultdict[tuple[str, ...], dict[int, CellIndex]](dict)
-    for cell in sorted(cells, key=is_unusual):
+    by_size = defaultdict[tuple[str, ...], dict[int, list[CellIndex]]](dict)
+    for cell in cells:
         _, grid, n, fault = planned.blocks[cell.block]
         algorithm = grid.algorithms[cell.algorithm]
         parameters = join_parameters(grid.parameters.get(algorithm, {}))
-        by_size[algorithm, parameters, fault, grid.detector].setdefault(n, cell)
-    return [sizes[choose_explained_size(overview, sizes)] for sizes in by_size.values()]
+        by_size[algorithm, parameters, fault, grid.detector].setdefault(n, []).append(cell)
+    chosen = []
+    for sizes in by_size.values():
+        alike = sizes[choose_explained_size(overview, sizes)]
+        most_usual = min(map(is_unusual, alike))
+        first, *others = (cell for cell in alike if is_unusual(cell) == most_usual)
+        chosen += [first, *others[-1:]]
+    return chosen

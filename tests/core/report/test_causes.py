@@ -88,6 +88,7 @@ def test_the_kinds_add_up_to_the_mean_and_the_suspicions_follow(bench):
     kinds = bench.kinds[bench.kinds.trial.isin(trials[trials.algorithm == "ring"].trial)]
     suspicions = kinds.loc[kinds.kind == "Suspicion", "count"].mean()
     assert read_rows(crash)["Ring"].endswith(f"and {suspicions:.3g} suspicions")
+    assert read_blocks(crash, "Ring")[-1].get_width() == pytest.approx(suspicions)
     assert read_rows(crash)["Raft"].endswith("no suspicions")
 
 
@@ -121,6 +122,14 @@ def test_a_run_without_a_crash_shows_its_first_fault(tmp_path):
     assert list_titles(figure) == ["Leader paused for 100 ms, 4 nodes"]
     assert read_rows(figure.axes[0])["Bully"] == "until the pause ends (100 ms)"
     assert list_titles(draw(run, "critical_paths_by_pattern")) == ["Leader isolated for 1 s, 4 nodes"]
+
+
+def test_both_ends_of_a_sweep_are_explained(tmp_path):
+    options = {"nodes": 4, "faults": "leader-crash", "latency": "1ms,10ms,40ms"}
+    run = api.run(algorithms="ring", out=tmp_path / "run", **options, **USUAL)
+    assert "Election ×3 (3 ms)" in read_rows(draw(run, "critical_paths").axes[0])["Ring"]
+    (last,) = draw(run, "critical_paths_by_pattern").axes
+    assert "Election ×3 (120 ms)" in read_rows(last)["Ring"]
 
 
 def test_a_run_without_events_still_shows_its_messages(small_bench, tmp_path):

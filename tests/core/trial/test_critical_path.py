@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from algorithms import ALGORITHMS
 from bench.runs.storage.reader import read_events, read_rows, stored_events
 from bench.trace.causes import group_parts, list_causes
+from bench.trace.narration import describe_without_heartbeats
 from bench.trial.critical_path import PAUSED, Part, PartKind, find_critical_path
 from bench.trial.events import decode_events, encode_events
 from bench.trial.execution_record import EventKind
@@ -98,6 +99,36 @@ def test_an_outage_without_an_end_has_no_cause():
     row, log = play("raft", faults="crash:leader/f1/f2")
     (part,) = find_critical_path(log).parts
     assert (part.kind, part.seconds) == (PartKind.NO_LEADER, row.downtime_s)
+
+
+@pytest.mark.parametrize("fault", ["crash:all", "crash:leader/f1/f2/f3/f4"])
+def test_a_cluster_without_any_node_has_no_leader(fault):
+    _, log = play("ring", faults=fault)
+    assert list_causes(log) == ["No leader from 0 ms until the trial ended, and so no critical path."]
+
+
+def test_the_text_names_a_lost_message_a_missing_agreement_and_two_leaders():
+    texts = {}
+    for row, log in play_all("chang_roberts,randomized", faults="leader-crash+loss:0.1", detector=DETECTOR, trials=20):
+        texts[row.serves_at_end, row.is_elected] = "\n".join(list_causes(log))
+    assert "lost" in texts[False, False]
+    assert "Critical path" not in texts[False, False]
+    assert "before all nodes agreed" in texts[True, False]
+    assert "agreed" not in texts[True, True]
+    row, log = play("bully", faults="partition:majority,for=1s", detector=DETECTOR)
+    assert f"Two or more nodes led at the same time for {1e3 * row.overlap_s:.0f} ms." in list_causes(log)
+
+
+def test_after_a_partition_the_nodes_wait_for_a_heartbeat_and_not_for_a_timeout():
+    _, log = play("lamport", nodes=6, faults="partition:halves,for=1s", detector=DETECTOR)
+    assert "until the next heartbeat" in name_path(log)
+
+
+def test_every_hop_and_timer_of_the_path_is_among_the_shown_events():
+    for _, log in play_all("bully,raft", faults="partition:one-way,for=1s,loss:0.3", trials=3):
+        shown = {id(event) for event, _ in describe_without_heartbeats(log)}
+        parts = [it for it in find_critical_path(log).parts if it.kind in (PartKind.LINK, PartKind.TIMER)]
+        assert all(id(log.events[part.event]) in shown for part in parts)
 
 
 def test_each_outage_has_its_own_path():

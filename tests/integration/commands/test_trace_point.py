@@ -78,6 +78,18 @@ def test_a_fault_may_leave_out_its_length(run):
 
 
 @pytest.mark.parametrize(
+    ("typed", "stored"),
+    [
+        ({"algorithms": "Chang–Roberts", "faults": "leader-crash", "loss": "0.1"}, {"faults": "leader-crash+loss:0.1"}),
+        ({"algorithms": "ring", "faults": "none", "initiators": "one"}, {"initiators": "spread"}),
+    ],
+)
+def test_the_words_of_the_report_and_of_run_name_a_point(small_bench, typed, stored):
+    point = find_point(list_points(load_results(small_bench)), typed | {"nodes": "5"})
+    assert stored.items() <= point.flags.items()
+
+
+@pytest.mark.parametrize(
     ("flags", "hint"),
     [
         ("-a ring -n 4", "choose from 3 | 8"),

@@ -332,12 +332,15 @@ def test_the_check_of_the_clocks_can_fail() -> None:
 def test_the_diagram_shows_what_happened() -> None:
     log = simulated("bully", 5, "partition:leader-alone,for=400ms", BEATS)
     picture = make_diagram_data(log)
-    assert len(picture.arrows) == sum(
+    # Heartbeats have an arrow only on the critical path
+    arrows = [arrow for arrow in picture.arrows if log.classes[arrow.kind] != "detector"]
+    assert len(picture.arrows) - len(arrows) < 5
+    assert len(arrows) == sum(
         max(1, len([r for r in log.non_heartbeat_events if r.what == "receive" and r.message == e.message]))
         for e in log.non_heartbeat_events
         if e.what == "send"
     )
-    assert {arrow.kind for arrow in picture.arrows} == {"Election", "Ok", "Coordinator"}
+    assert {arrow.kind for arrow in arrows} == {"Election", "Ok", "Coordinator"}
     assert [band.kind for band in picture.bands if band.kind != "silence"] == ["set-up", "cut"]
     assert sum(span.kind == "leads" for span in picture.spans) >= 2, "the one that is cut off, and the new one"
     assert {mark.kind for mark in picture.marks} >= {"start", "leads", "elect", "suspect", "trust", "receive"}

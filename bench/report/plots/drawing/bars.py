@@ -123,6 +123,7 @@ def _draw_panel(axes: Axes, panel: BarPanel, height: float) -> None:
     axes.locator_params(axis="x", nbins=7, steps=[1, 2, 5, 10])
     axes.xaxis.set_major_formatter(lambda value, _: f"{value:,g}".replace("-", "−"))
     axes.grid(visible=False)
+    axes.xaxis.set_visible(any(bar.blocks for bar in panel.bars))
     axes.spines["left"].set_visible(False)
     spare = (height - sum(map(_measure_row, panel.bars))) / len(panel.bars)
     top = 0.0
