@@ -43,7 +43,7 @@ def save(screenshot: bytes, name: str) -> None:
 def take_report(browser: Any) -> None:
     """Show the report of the reference run as today's code writes it, down to the failure patterns."""
     with TemporaryDirectory() as folder:
-        run = shutil.copytree(ROOT / "results" / "reference", Path(folder, "reference"))
+        run = shutil.copytree(ROOT / "results" / "reference", Path(folder, "results", "reference"))
         page = open_page(browser, build_report(run).as_uri(), 900)
     card = page.locator("#patterns").bounding_box()
     clip = {"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"] + 30}
