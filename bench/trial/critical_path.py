@@ -97,7 +97,7 @@ def _explain_first_election(log: Log) -> CriticalPath:
     if log.leader is None or not starts:
         raise MissingCauseError("the nodes did not agree on a leader")
     monitor = replay_until_end(log)
-    agreed = max(since for _, _, since in monitor.leaders.values())
+    agreed = max((since for _, _, since in monitor.leaders.values()), default=-1)
     detected = monitor.first_timeout
     # As in the row: a first timeout is measured from the command to start
     begin = min(log.began, starts[0]) if detected else starts[0]

@@ -170,7 +170,10 @@ def describe_path(path: CriticalPath) -> str:
     """Name the parts in order, as in `failure detector 245 ms → Coordinator 20 ms`."""
     if path.why_unknown:
         return f"unknown: {path.why_unknown}"
-    words = "; then ".join(map(_describe_outage, _list_visible(path))) or NO_DOWNTIME
+    if not path.parts:  # as on simulated links without a delay
+        words = "no time passes" if path.is_first else NO_DOWNTIME
+    else:
+        words = "; then ".join(map(_describe_outage, _list_visible(path)))
     return f"{words}; not all nodes agreed" if path.lacks_agreement else words
 
 
