@@ -5,7 +5,7 @@ Descriptions name a node by its id. Positions appear only in code and in options
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain
+from itertools import chain, groupby
 
 from algorithms.model import Id, Position
 from bench.trial.critical_path import PartKind, find_critical_path
@@ -83,7 +83,9 @@ def describe_without_heartbeats(log: Log) -> list[DescribedEvent]:
 
     Those that are parts of the critical path stay.
     """
-    timers = {id(event) for event in _list_critical(log, PartKind.TIMER)}
+    # Of a row of ticks, the last one is enough
+    ticks = groupby(_list_critical(log, PartKind.TIMER), lambda event: (event.node, event.text))
+    timers = {id([*alike][-1]) for _, alike in ticks}
     hidden = find_hidden_heartbeats(log)
     events = [it for it in log.events if it.what not in MESSAGE_EVENTS or it.message not in hidden]
     steps = group_steps(describe_events(events, log.scenario.ids))

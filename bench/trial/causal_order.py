@@ -2,6 +2,7 @@
 
 from bisect import bisect_right
 from collections import defaultdict
+from itertools import islice, takewhile
 from typing import NamedTuple
 
 from algorithms.model import Position
@@ -25,6 +26,7 @@ class CausalOrder:
 
     def __init__(self, log: Log) -> None:
         self.events = log.events
+        self.classes = log.classes
         self.states = log.states or {}
         self.suspicion = log.name_kind(Suspicion)
         self.detector_kinds = (log.name_kind(Heartbeat), self.suspicion)
@@ -61,6 +63,17 @@ class CausalOrder:
         asked = self.events[step]
         is_answer = (asked.time, asked.peer) == (event.time, event.peer)
         return step if is_answer else None
+
+    def has_effect(self, step: int) -> bool:
+        """Return whether a node did more in a step than to set timers and send heartbeats."""
+        node = self.events[step].node
+        later = (event for event in islice(self.events, step + 1, None) if event.node == node)
+        reactions = takewhile(lambda event: not event.is_step, later)
+        return any(
+            it.what in (EventKind.EPOCH, EventKind.ELECT)
+            or (it.what == EventKind.SEND and self.classes.get(it.kind) != "detector")
+            for it in reactions
+        )
 
     def is_from_detector(self, event: Event) -> bool:
         return event.what == EventKind.SEND and event.kind in self.detector_kinds

@@ -11,6 +11,7 @@ from itertools import groupby
 from typing import NamedTuple
 
 from algorithms.model import Position
+from bench.errors import ElectionBenchError
 from bench.trial.causal_order import CausalOrder
 from bench.trial.events import FAULT_EVENTS, REACTION_EVENTS, Event, Log
 from bench.trial.execution_record import EventKind
@@ -74,7 +75,7 @@ class CriticalPath(NamedTuple):
         return sum(part.seconds for part in self.parts)
 
 
-class MissingCauseError(Exception):
+class MissingCauseError(ElectionBenchError):
     """The log lacks an event of the path."""
 
 
@@ -122,7 +123,7 @@ def _explain_downtime(log: Log) -> CriticalPath:
         if begin == log.counted_from and not log.settled:
             detected = replay_until_end(log).first_timeout
         else:
-            detected = _find_first_timeout(parts) if log.has_own_heartbeats else 0
+            detected = _find_first_timeout(parts, order) if log.has_own_heartbeats else 0
         outages.append(_mark_detection(parts, detected))
     has_leader = not outages or outages[-1][0].kind is not PartKind.NO_LEADER
     lacks_agreement = has_leader and log.leader is None
@@ -145,10 +146,11 @@ def _list_outages(log: Log) -> Iterator[tuple[int, int, bool]]:
             yield begin, end, has_ended
 
 
-def _find_first_timeout(parts: list[Part]) -> int:
+def _find_first_timeout(parts: list[Part], order: CausalOrder) -> int:
     """Return when (ns) the timer expired by which a node noticed an outage, or else 0."""
     for place, part in enumerate(parts):
-        if part.kind is PartKind.TIMER:
+        # A program may count its timeout in ticks, of which only the last one does anything
+        if part.kind is PartKind.TIMER and part.event is not None and order.has_effect(part.event):
             return part.end
         # Only the leader's last heartbeat may come before it, which was already under way
         if part.kind is PartKind.FAULT or (part.kind is PartKind.LINK and place > 1):

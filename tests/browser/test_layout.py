@@ -20,6 +20,8 @@ PARTS = [
     ["#overview"],
     ["#messages_by_n"],
     ["#latency_by_n", "#downtime_by_n"],
+    ["#critical_paths"],
+    ["#messages_by_kind"],
     ["#failure_patterns"],
     ["#simulated_succeeded_by_loss"],
     ["#folds"],
@@ -84,7 +86,7 @@ def check_folds(page: Any) -> list[str]:
 
 def check_panels(page: Any) -> list[str]:
     widths = select(page, ".panel:visible", "all => all.map(it => it.offsetWidth)")
-    return [] if len(widths) == 6 and min(widths) >= MIN_PANEL_WIDTH else [f"panels of {widths} px"]
+    return [] if len(widths) == 10 and min(widths) >= MIN_PANEL_WIDTH else [f"panels of {widths} px"]
 
 
 def check_bars(page: Any) -> list[str]:

@@ -10,6 +10,7 @@ import msgspec
 
 from bench.engines.base.interactive import LiveTrialClient, to_replayable_faults
 from bench.engines.processes.collect.build_execution import read_observation
+from bench.engines.processes.collect.event_causes import add_causes
 from bench.engines.processes.collect.merge_logs import merge_events
 from bench.engines.processes.ipc.launcher_protocol import (
     EndLive,
@@ -110,5 +111,6 @@ class LiveProcesses(LiveTrialClient[Observation]):
         execution, events = read_observation(result, scenario)
         row, kinds = make_row(execution, scenario, "", 0, 0, "processes")
         if scenario.detector_timing is not None:
-            events = drop_idle_heartbeats(events)
+            # A timer names its cause by an index, which has moved
+            events = add_causes(drop_idle_heartbeats(events), has_pipes=True)
         return row, kinds, make_log(events, execution, row, scenario)

@@ -57,7 +57,7 @@ def _make_panel(cells: Results, section: Section) -> BarPanel:
 def _make_bar(label: str, cell: Cell, kinds: pd.DataFrame) -> Bar:
     """Return a bar whose words begin with the mean of the overview: `32 = 16 Election + ...`."""
     if not cell.has_value:
-        return Bar(label, "too few trials elected a leader")
+        return Bar(label, cell.failures if cell.has_failed else "none besides heartbeats")
     blocks = []
     counts = []
     for kind, kind_class, mean in kinds[["kind", "class", "messages"]].itertuples(index=False):

@@ -127,7 +127,9 @@ def test_after_a_partition_the_nodes_wait_for_a_heartbeat_and_not_for_a_timeout(
 def test_every_hop_and_timer_of_the_path_is_among_the_shown_events():
     for _, log in play_all("bully,raft", faults="partition:one-way,for=1s,loss:0.3", trials=3):
         shown = {id(event) for event, _ in describe_without_heartbeats(log)}
-        parts = [it for it in find_critical_path(log).parts if it.kind in (PartKind.LINK, PartKind.TIMER)]
+        groups = group_parts(find_critical_path(log).parts)
+        # Of a timer that fires again and again, only the last time is shown
+        parts = [it.parts[-1] for it in groups if it.parts[-1].kind in (PartKind.LINK, PartKind.TIMER)]
         assert all(id(log.events[part.event]) in shown for part in parts)
 
 

@@ -43,6 +43,9 @@ def test_make_bench_opens_with_sizes_then_patterns_then_loss(page):
         "messages_by_n",
         "latency_by_n",
         "downtime_by_n",
+        "causes",
+        "critical_paths",
+        "messages_by_kind",
         "failure_patterns",
         "simulated_succeeded_by_loss",
     ]

@@ -61,7 +61,11 @@ def test_a_simulation_is_no_host(tmp_path: Path) -> None:
 def test_the_page_keeps_simulated_trials_apart_and_has_no_tails_of_few_trials(results: Results) -> None:
     parts = {spec.stem: part for spec, part in list_figures(results) if spec.place is not Place.ON_REQUEST}
     shown = ("patterns", "messages", "latency", "bounds", "resources")
-    assert parts.keys() == {f"{what}_by_n" for what in shown} | {"failover_by_trial", "failure_patterns"}
+    assert parts.keys() == {f"{what}_by_n" for what in shown} | {
+        "failover_by_trial",
+        "messages_by_kind",
+        "failure_patterns",
+    }
     del parts["failure_patterns"]  # its columns say which are simulated
     assert {part.engine for part in parts.values()} == {"processes"}
 

@@ -37,7 +37,8 @@ def test_a_run_becomes_figures_of_one_column_and_a_table(tmp_path: Path) -> None
     folder = write_paper(results)
     for file in folder.glob("*.pdf"):
         (width,) = re.findall(rb"/MediaBox \[ ?0 0 ([\d.]+)", file.read_bytes())
-        assert 230 < float(width) < 252, "points: between a column of ACM and one of IEEE"
+        spans_both_columns = file.name == "messages-by-kind.pdf"
+        assert 230 < float(width) < 252 or spans_both_columns, "points: between a column of ACM and one of IEEE"
     assert {"messages-cold-start.pdf", "latency-cold-start.pdf"} <= {file.name for file in folder.iterdir()}
     assert r"A\_b & " in (folder / "table-8-nodes.tex").read_text()
     with mpl.rc_context(COLUMN_STYLE):
@@ -48,7 +49,7 @@ def test_a_run_becomes_figures_of_one_column_and_a_table(tmp_path: Path) -> None
 def test_captions_name_the_error_bars_and_tables_have_intervals_and_trial_counts(tmp_path: Path) -> None:
     rows = [make_trial(k, messages=60 + k) for k in range(5)]
     folder = write_paper(load_results(write_run(tmp_path / "run", rows)))
-    messages, latency, table = re.findall(r"\\caption.*", (folder / "floats.tex").read_text())
+    messages, latency, _, table = re.findall(r"\\caption.*", (folder / "floats.tex").read_text())
     assert re.search("5 trials.*95.*confidence interval", messages)
     assert r"Error bars show 95\% confidence interval" in latency
     assert r"95\% confidence interval" in table
@@ -179,6 +180,7 @@ def test_each_open_figure_has_a_version_for_a_paper(tmp_path: Path, sizes: list[
         "messages_by_n": "Messages",
         "latency_by_n": "Downtime(?!.*Each dot)",
         "downtime_by_trial": "Downtime.*Each dot is a trial",
+        "messages_by_kind": "Which messages are sent",
         "failure_patterns": "Failure patterns",
     }
     assert len(list_open(run)) >= 3

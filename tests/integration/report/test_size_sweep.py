@@ -82,7 +82,12 @@ def test_the_rows_of_plots_and_the_summary_both_follow_from_the_trials(sweep):
 
 def test_the_rows_replace_the_other_plots_by_size_which_keep_their_files(sweep):
     places = {spec.stem: spec.place for spec, _ in list_figures(sweep)}
-    assert [stem for stem in places if places[stem].is_open] == ["patterns_by_n", "failure_patterns"]
+    assert [stem for stem in places if places[stem].is_open] == [
+        "patterns_by_n",
+        "critical_paths",
+        "messages_by_kind",
+        "failure_patterns",
+    ]
     assert {places[stem] for stem in ("messages_by_n", "latency_by_n", "downtime_by_n")} == {Place.FILES}
 
 

@@ -432,8 +432,7 @@ def test_who_sends_nothing_has_an_empty_bar(tmp_path: Path) -> None:
     rows = (folder / "kinds.csv").read_text().splitlines(keepends=True)
     (folder / "kinds.csv").write_text("".join(row for row in rows if not row.startswith("1,")))
     shown = {text.get_text() for text in plot("messages_by_kind", load_results(folder)).axes[0].texts}
-    assert "0" in shown
-    assert "no trial to show" not in shown
+    assert {"Omega", "none besides heartbeats"} <= shown
 
 
 @pytest.mark.nightly

@@ -15,7 +15,6 @@ from matplotlib.transforms import offset_copy
 from bench.report.plots.drawing.layout import POINTS, Heading, make_panel_figure
 from bench.report.plots.drawing.page_figure import (
     CHARACTER,
-    FONT_SIZE,
     MARGINS,
     PHONE_WIDTH,
     enlarge_fonts,
@@ -31,9 +30,8 @@ BAR_HEIGHT = 0.16
 ROW_GAP = 0.08
 LEGEND_ROW = 0.22
 LEGEND_COLUMNS = 4
-SPACE = 0.06  # inches
+SPACE = 0.055  # inches
 NO_BREAK = "\xa0"
-WORD_FONT_SIZE = 9.6
 BOLD_WIDTH = 1.16  # of bold letters, relative to others
 MAX_LEFT = 2  # times the part right of zero; a bar that begins further left is cut off
 MAX_LINES = 4  # of the words above a bar
@@ -70,7 +68,7 @@ class Bar(NamedTuple):
         lines = [list[str]()]
         taken = self.indent
         for word in self.words.split(" "):
-            width = (_measure_text(word) + SPACE) * WORD_FONT_SIZE / FONT_SIZE
+            width = _measure_text(word) + SPACE
             if taken + width > PHONE_WIDTH - SIDE:
                 lines.append([])
                 taken = 0
@@ -147,13 +145,13 @@ def _draw_words(axes: Axes, bar: Bar, top: float) -> None:
     for number, line in enumerate(bar.wrap_words()):
         place = at_left if number else offset_copy(at_left, figure, x=bar.indent)
         y = baseline + number * LINE_HEIGHT
-        axes.text(0, y, line, size=WORD_FONT_SIZE, color=GREY, transform=place)
+        axes.text(0, y, line, color=GREY, transform=place)
 
 
 def _draw_blocks(axes: Axes, bar: Bar, top: float) -> None:
     first, last = axes.get_xlim()
     inches = axes.bbox.width / axes.figure.dpi / (last - first)  # of one unit
-    inside: Any = {"va": "center_baseline", "size": WORD_FONT_SIZE, "color": ON_OUTCOME}
+    inside: Any = {"va": "center_baseline", "color": ON_OUTCOME}
     middle = top + BAR_HEIGHT / 2
     left = bar.start
     for block in bar.blocks:

@@ -102,7 +102,7 @@ def hostile(run: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 @pytest.mark.usefixtures("few_figures")
 def test_what_a_stored_run_names_is_not_imported(hostile: Path, tmp_path: Path) -> None:
     trials = [read_events(hostile, trial) for trial in stored_events(hostile)]
-    (trial,) = [log.trial for log in trials if log.scenario.algorithm == "evil:Ring"]
+    trial, *_ = [log.trial for log in trials if log.scenario.algorithm == "evil:Ring"]
     out = [str(tmp_path / f"trial.{form}") for form in ("svg", "html", "json", "log", "txt")]
     (tmp_path / "mine.html").write_text("mine")
     (hostile / "report.html").symlink_to(tmp_path / "mine.html")

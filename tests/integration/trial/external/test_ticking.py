@@ -83,7 +83,9 @@ def test_a_search_goes_on_as_before_after_its_timelines(tmp_path: Path) -> None:
 def test_a_trace_shows_only_the_ticks_that_start_an_election(tmp_path: Path) -> None:
     path = make_program(tmp_path, "ticking")
     done = bench("trace", "-a", path, "-n", "3", "-e", "simulate", "-f", "leader-crash", cwd=tmp_path)
-    assert 2 * done.stdout.count("tick timer") == done.stdout.count("sends Ask") > 0
+    assert 2 * done.stdout.count("its tick timer") == done.stdout.count("sends Ask") > 0
+    (wait,) = (line for line in done.stdout.partition("Critical path")[2].splitlines() if "tick timer" in line)
+    assert "detection" in wait
 
 
 def test_the_ticks_of_a_program_drift(tmp_path: Path) -> None:
