@@ -122,7 +122,8 @@ def test_the_timeline_shows_the_trials_with_the_median_downtime_at_one_size(tmp_
     options = {"algorithms": "raft", "faults": "leader-crash,partition:leader-alone,for=700ms", "trials": 7}
     run = eb.run(**PROFILE | options | {"engine": engine, "nodes": [3, 4]}, out=tmp_path / "run")
     shown = median_trials(run).trials
-    medians = run.trials[run.trials["n"] == 3].groupby("fault")["downtime_s"].agg(median_low)
+    partitioned = run.trials.query("n == 4 and fault_spec != 'leader-crash'")
+    medians = partitioned.groupby("fault")["downtime_s"].agg(median_low)
     assert shown.set_index("fault")["downtime_s"].to_dict() == medians.to_dict()
     assert len(list((run.folder / "events").iterdir())) <= 4
 

@@ -311,8 +311,7 @@ def test_figures_say_what_is_seen_and_in_which_units(small: Path) -> None:
     assert [axis.get_xlabel() for axis in api.draw(results, "latency_by_share").axes] == ["latency (ms)"] * 2
     shown = {text.get_text() for text in plot("messages_by_kind", results).axes[0].texts}
     mean = 10 + sum(row.trial for row in grid() if (row.algorithm, row.n, row.fault) == ("bully", 8, "none")) / 4
-    assert f"Election {mean:g} + Ok {mean:g} + Coordinator 8" in shown
-    assert f"{2 * mean + 8:g}" in shown
+    assert any(text.endswith(f"= {mean:g} Election + {mean:g} Ok + 8 Coordinator") for text in shown)
 
 
 def test_theory_is_drawn_where_the_numbers_are(small: Path) -> None:

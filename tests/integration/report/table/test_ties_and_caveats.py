@@ -167,7 +167,8 @@ def test_the_flags_that_a_report_gives_make_the_detection_equal(tmp_path, option
     options = {"algorithms": "bully,raft,omega", "nodes": 3, "faults": "leader-crash", "trials": 1} | options
     unequal = simulate(tmp_path / "before", **options)
     (note,) = (note for note in make_overview(unequal.results).list_caveats() if "detect" in note)
-    flags = {"param": re.findall(r"--param (\S+\d)", note), "detector": re.search(r"--detector (\w+)", note)[1]}
+    assert ("its default period and timeout" if "detector" in options else "--detector heartbeat") in note
+    flags = {"param": re.findall(r"--param (\S+\d)", note), "detector": "heartbeat"}
     equal = simulate(tmp_path / "after", **options | flags)
     assert [{section.is_comparable for section in it.sections} for it in (unequal, equal)] == [{False}, {True}]
 
