@@ -41,7 +41,6 @@ MAX_SINGLE_HOPS = 12  # more in a row are one block, with their number
 MIN_SHOWN_FRACTION = 0.04  # of its path, below which an outage or the CPU time is not named
 MAX_NAMED_GROUPS = 4  # of a run of hops
 MAX_PANELS = 6
-NO_DOWNTIME = "no downtime"
 FIRST_SCHEMA_WITH_WAITS = 10
 SAME_TIME = 0.05  # paths with the same steps are alike if their times differ by less
 
@@ -63,7 +62,7 @@ def plot_other_critical_paths(cells: Results) -> Figure:
     harmless = []
     for section in list_sections(cells):
         paths = _read_paths(cells, section.conditions.name)
-        if all(describe_path(path) == NO_DOWNTIME for path in paths.values()):
+        if all(map(_is_harmless, paths.values())):
             harmless.append(section.title)
         elif _are_alike(paths, _read_paths(usual, reference.conditions.name)):
             alike.append(section.title)
@@ -85,6 +84,11 @@ def _read_paths(cells: Results, fault: str) -> Paths:
     trials = select_median_trials(cells).trials
     own = trials.loc[trials["fault"] == fault, ["algorithm", "trial"]].itertuples(index=False)
     return {name: find_critical_path(read_log(cells, trial)) for name, trial in own}
+
+
+def _is_harmless(path: CriticalPath) -> bool:
+    """Return whether a trial is known to have had no downtime, and ended with agreement."""
+    return not (path.outages or path.why_unknown or path.lacks_agreement)
 
 
 def _are_alike(paths: Paths, others: Paths) -> bool:
@@ -123,7 +127,7 @@ def _make_panel(cells: Results, section: Section) -> BarPanel:
             bars.append(Bar(label, "no events were stored"))
             continue
         blocks = [block for outage in path.outages for block in _list_blocks(outage)]
-        bars.append(Bar(label, describe_path(path), blocks, -path.lead_in / 1e6))
+        bars.append(Bar(label, _describe_path(path), blocks, -path.lead_in / 1e6))
         kinds.update(part.kind for group in _list_named(path.parts) for part in group.parts)
     legend = [Patch(color=COLOURS[it], label=it.value) for it in COLOURS if it in kinds]
     unit = "election latency (ms)" if section.conditions.is_first else "downtime (ms)"
@@ -166,12 +170,12 @@ def _list_named(parts: Sequence[Part]) -> list[Group]:
     return [*group_parts(parts), *(it for it in sum_parts(parts) if it.seconds >= least)]
 
 
-def describe_path(path: CriticalPath) -> str:
+def _describe_path(path: CriticalPath) -> str:
     """Name the parts in order, as in `failure detector 245 ms → Coordinator 20 ms`."""
     if path.why_unknown:
         return f"unknown: {path.why_unknown}"
     if not path.parts:  # as on simulated links without a delay
-        words = "no time passes" if path.is_first else NO_DOWNTIME
+        words = "no time passes" if path.is_first else "no downtime"
     else:
         words = "; then ".join(map(_describe_outage, _list_visible(path)))
     return f"{words}; not all nodes agreed" if path.lacks_agreement else words

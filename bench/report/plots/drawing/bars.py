@@ -33,7 +33,7 @@ LEGEND_COLUMNS = 4
 SPACE = 0.055  # inches
 NO_BREAK = "\xa0"
 BOLD_WIDTH = 1.16  # of bold letters, relative to others
-MAX_LEFT = 2  # times the part right of zero; a bar that begins further left is cut off
+MAX_LEFT = 2  # times the part right of zero; a bar that begins further left is clipped
 MAX_LINES = 4  # of the words above a bar
 
 
