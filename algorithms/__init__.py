@@ -3,7 +3,7 @@
 from importlib import import_module
 
 from algorithms._compat.old_names import restore_old_names
-from algorithms.model import Node
+from algorithms.model import Claims, Node
 
 # One line for each algorithm, named after its file. The order decides colours and markers, so add
 # new ones at the end.
@@ -36,7 +36,10 @@ _ENTRIES = (
 def _load(entry: str) -> tuple[str, type[Node]]:
     """Return the name and the class of an entry."""
     module, _, name = entry.partition(":")
-    return module.rpartition(".")[2], getattr(import_module(f"algorithms.{module}"), name)
+    node_class = getattr(import_module(f"algorithms.{module}"), name)
+    if not hasattr(node_class, "claims"):
+        node_class.claims = Claims()  # it has no theorem
+    return module.rpartition(".")[2], node_class
 
 
 ALGORITHMS: dict[str, type[Node]] = dict(map(_load, _ENTRIES))

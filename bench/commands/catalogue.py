@@ -8,13 +8,15 @@ from rich.table import Column, Table
 
 import bench.services as services
 from algorithms import ALGORITHMS
-from algorithms.model import Bounds
+from algorithms.model import Bounds, Claims, Node
 from bench._support.text_tables import as_markdown, print_table
+from bench.runs.added_algorithms import load_added_or_warn, shorten_added
 from bench.runs.engine_registry import ENGINES, get_engine
 from bench.runs.plan.value_sweep import expand_faults
 from bench.runs.profiles import PROFILES, list_profiles, read_profile
 from bench.trial.faults.catalogue import FAULTS, list_forms
 from bench.trial.faults.parser import parse_faults
+from bench.trial.resolve import find_algorithm
 
 SURVIVES = {
     "none": "crashes, by re-election",
@@ -91,12 +93,18 @@ def print_common_faults() -> None:
     print("\nAll faults (those only for real systems come last):")
 
 
+def list_algorithms() -> dict[str, type[Node]]:
+    """Return the built-in algorithms and those added to `algorithms/`, by the names for `-a`."""
+    added = load_added_or_warn()
+    return ALGORITHMS | {shorten_added(name, added): find_algorithm(name) for name in added}
+
+
 def algorithms() -> Listing:
     """Tabulate each algorithm's system model and complexity, including the announcement."""
     records = []
-    for name, node_class in ALGORITHMS.items():
+    for name, node_class in list_algorithms().items():
         model = node_class.model
-        claims = node_class.claims
+        claims = getattr(node_class, "claims", Claims())
         records.append(
             {
                 "name": name,
@@ -129,7 +137,7 @@ def algorithms() -> Listing:
 def parameters() -> Listing:
     """Tabulate what `--param` can set in the algorithms."""
     records = []
-    for algorithm, node_class in ALGORITHMS.items():
+    for algorithm, node_class in list_algorithms().items():
         for name, it in node_class.parameters.items():
             texts = {"default": it.default, "accepts": it.accepts, "description": it.meaning}
             records.append({"name": f"{algorithm}.{name}", **texts})

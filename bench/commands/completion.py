@@ -23,9 +23,11 @@ def complete_algorithms(
     """Complete a list of algorithms, or else the path of a file."""
     from algorithms import ALGORITHMS
     from bench.runs.parse_options import known_names
+    from bench.trial.loader.added_files import list_added_files
 
     takes_systems = context.command.name in ("run", "replay", "trace", "live")
-    names = complete_last_word(typed, known_names() if takes_systems else ALGORITHMS)
+    known = known_names() if takes_systems else [*ALGORITHMS]
+    names = complete_last_word(typed, known + [file.stem for file in list_added_files()])
     return [*map(CompletionItem, names)] or [CompletionItem(typed, type="file")]
 
 

@@ -34,7 +34,7 @@ from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import algorithm_label, format_time
 from bench.trial.ids_initiators_seed import SPREAD
 from bench.trial.parameter_units import normalize_value
-from bench.trial.resolve import is_users_code
+from bench.trial.resolve import is_users_code, needs_trust
 
 MAX_LISTED = 8  # values or points in a refusal
 
@@ -90,7 +90,7 @@ def _repeat(folder: Path, trial: int, algorithm: str, named: str) -> Log:
     """Repeat a trial of an algorithm, and warn if today's code is not that of the run."""
     manifest = read_manifest(folder)
     if manifest.settings and (untrusted := list_untrusted(manifest.settings, named)):
-        own = filter(is_users_code, manifest.settings.names)
+        own = filter(needs_trust, manifest.settings.names)
         write = format_arguments("-a", ",".join(dict.fromkeys([algorithm, *own])))
         raise BadInputError(
             f"repeating trial {trial} loads {untrusted[0]!r}, which is not part of the suite; "

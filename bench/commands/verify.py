@@ -93,6 +93,7 @@ def verify(name: str | None, engine: str | None, as_json: TextIO | None, **given
         end_print_limit()  # one execution is short, and prints are how a user debugs it
     typed = [option for option in given if was_typed(option)]
     if name is not None:
+        from bench.runs.added_algorithms import find_one_added
         from bench.trial.loader.infer_class_name import add_class_name
         from bench.verify.conformance.main import run_conformance
 
@@ -100,7 +101,8 @@ def verify(name: str | None, engine: str | None, as_json: TextIO | None, **given
             flag = typed[0].replace("_", "-")
             raise BadInputError(f"--{flag}: --conformance makes its own elections; leave it out")
         with reading("--conformance"):
-            sys.exit(run_conformance(add_class_name(name), engine or "simulate", as_json))
+            algorithm = find_one_added(name) or add_class_name(name)
+            sys.exit(run_conformance(algorithm, engine or "simulate", as_json))
     if engine is not None:
         raise BadInputError("--engine: it belongs to --conformance; leave it out")
     from bench.verify.main import run_verify

@@ -16,6 +16,7 @@ from bench.engines.base.clock import Clock
 from bench.engines.base.options import Assignment, Options, check_assignments, check_topology
 from bench.errors import BadInputError, reading
 from bench.run_options import RUN_OPTIONS, name_flag
+from bench.runs.added_algorithms import find_added
 from bench.runs.engine_registry import ENGINES
 from bench.trial.algorithm_names import canonical_name, canonical_spelling
 from bench.trial.failure_detector import parse_detector, split_detectors
@@ -63,14 +64,14 @@ def parse_int(option: str, text: object, least: int) -> int:
 def read_algorithms(value: Any, known: Iterable[str] = ALGORITHMS) -> tuple[str, ...]:
     """Return the algorithms in a list, without duplicates and spelled as in the catalogue.
 
-    `all` stands for every built-in algorithm.
+    `all` stands for every built-in algorithm, and `lcr` for those of `algorithms/lcr.py`.
     """
     names: list[str] = []
     for word in split_words(value):
         if word == "all":
             names.extend(ALGORITHMS)
         else:
-            names.append(add_class_name(canonical_spelling(word, known)))
+            names += find_added(word) or [add_class_name(canonical_spelling(word, known))]
     found: dict[str, str] = {}
     for name in names:
         found.setdefault(canonical_name(name), name)

@@ -1,7 +1,7 @@
 """Build validated settings from options and a profile, before anything is written."""
 
 import sys
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
 
@@ -14,6 +14,7 @@ from bench.engines.base.options import Options
 from bench.engines.base.overlay import has_delays
 from bench.engines.base.validate_grid import check_start
 from bench.errors import BadInputError, reading
+from bench.runs.added_algorithms import load_added_or_warn
 from bench.runs.choose_clocks import choose_clocks, list_clock_notes
 from bench.runs.engine_registry import (
     check_distributable,
@@ -33,6 +34,7 @@ from bench.runs.plan.divide_grids import drop_repeated_cells, limit_trials
 from bench.runs.plan.parameter_sweep import names_detector
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.plan.value_sweep import expand_options
+from bench.runs.profile_additions import add_algorithms, leave_out_unfit, takes_added
 from bench.runs.profile_notes import list_profile_notes
 from bench.runs.profiles import (
     ADDS_LOSS,
@@ -68,7 +70,8 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     check_known(options, "run has been given")
     forget_measurements()
     options = register_objects(options)
-    asked = share_properties(complete_options(options, profile))
+    added = load_added_or_warn() if takes_added(options, profile) else []
+    asked = share_properties(complete_options(options, profile, added=added))
     check_against_graphs(asked, options)
     settings = choose_clocks(asked, options)
     if spread:
@@ -116,9 +119,12 @@ def note_dropped_parameters(settings: Settings, options: Mapping[str, Any]) -> N
         print(f"election-bench: {what}; {hint}", file=sys.stderr)
 
 
-def complete_options(options: dict[str, Any], profile: str, grid: int = 0) -> Settings:
+def complete_options(
+    options: dict[str, Any], profile: str, grid: int = 0, added: Sequence[str] = ()
+) -> Settings:
     """Return the settings of these options, completed by a profile and fitted to their network."""
-    return fit_to_links(options, profile, partial(apply_profile, profile=profile, grid=grid))
+    apply = partial(apply_profile, profile=profile, grid=grid, added=added)
+    return fit_to_links(options, profile, apply)
 
 
 def choose_profile(algorithms: str) -> str:
@@ -133,8 +139,13 @@ def choose_profile(algorithms: str) -> str:
     return "default"
 
 
-def apply_profile(options: dict[str, Any], profile: str, grid: int = 0) -> Settings:
-    """Return the settings of these options, completed by a profile or one of its further grids."""
+def apply_profile(
+    options: dict[str, Any], profile: str, grid: int = 0, added: Sequence[str] = ()
+) -> Settings:
+    """Return the settings of these options, completed by a profile or one of its further grids.
+
+    The `added` algorithms join the profile's own.
+    """
     chosen = "faults" in options
     usual = choose_profile(options.get("algorithms", ""))
     if not profile and usual == "default":
@@ -146,7 +157,10 @@ def apply_profile(options: dict[str, Any], profile: str, grid: int = 0) -> Setti
     if profile in list_profiles() and "detector" not in options:
         stored[ADAPT_DETECTOR] = True  # the user has not chosen that profile's detector
     make = partial(make_settings, profile=profile or usual, chosen=chosen)
-    flagged = apply_flags(stored, options)
+    if added and takes_added(options, profile):
+        flagged = leave_out_unfit(apply_flags(add_algorithms(stored, added), options), added, make)
+    else:
+        flagged = apply_flags(stored, options)
     try:
         settings = make(flagged)
     except BadInputError:

@@ -28,10 +28,11 @@ from bench.runs.storage.manifest import Manifest
 from bench.trial.algorithm_names import canonical_name, canonical_names
 from bench.trial.faults.spec import read_fault
 from bench.trial.ids_initiators_seed import EXTREMES
+from bench.trial.loader.added_files import get_added_stem
 from bench.trial.network.latency import (
     use_measurements,
 )
-from bench.trial.resolve import is_users_code
+from bench.trial.resolve import needs_trust
 
 DIFFERS = "it differs from the run to resume; leave it out, or start a new run"
 
@@ -67,7 +68,7 @@ def settings_of(manifest: Manifest, named: str) -> Settings:
 def list_untrusted(settings: Settings, named: str) -> list[str]:
     """List the user's algorithms in stored settings that the command line has not `named`."""
     trusted = canonical_names(read_algorithms(named))
-    own = filter(is_users_code, settings.names)
+    own = filter(needs_trust, settings.names)
     return [name for name in own if canonical_name(name) not in trusted]
 
 
@@ -132,9 +133,11 @@ def check_resumed(settings: Settings, options: dict[str, Any], profile: str | No
 def is_started_by(settings: Settings, options: dict[str, Any], profile: str) -> bool:
     """Return whether a command makes these settings, or did before `heartbeat:direct` existed."""
     older = options | {ADAPT_DETECTOR: False}
+    # A file that was added to `algorithms/` since then is no part of the run
+    added = list(filter(get_added_stem, settings.names))
     with suppress(BadInputError):
         for make, flags in product((apply_profile, complete_options), (options, older)):
-            asked = make(flags, profile)
+            asked = make(flags, profile, added=added)
             # Before schema 10, all algorithms of a grid had the same clock
             if settings in map(without_layout, (asked, choose_clocks(asked, flags))):
                 return True

@@ -8,6 +8,7 @@ from pathlib import PurePath
 from algorithms import ALGORITHMS
 from bench.trial.format_names_and_units import algorithm_label, disambiguating_files
 from bench.trial.labels import declared_labels, name_services, unique_labels
+from bench.trial.loader.added_files import find_added_file, get_added_stem
 from bench.trial.loader.infer_class_name import add_class_name, split_name
 from bench.trial.loader.origin import is_path
 from bench.trial.resolve import is_users_code
@@ -34,6 +35,7 @@ def canonical_spelling(word: str, known: Iterable[str]) -> str:
 def canonical_name(name: str) -> str:
     """Return one name for all paths to an algorithm, such as `./a.py:Mine` and `a.py`."""
     path, its_class = split_name(add_class_name(name))
+    path = str(find_added_file(name) or path)
     if not path.endswith(".py") and not is_program(name):
         return name
     place = os.path.realpath(path)
@@ -56,6 +58,8 @@ def list_shown_names(names: Collection[str]) -> dict[str, set[str]]:
         shown[name] = {label, algorithm_label(name), short[name], services.get(name, name)}
         if files[name]:
             shown[name].add(f"{label} [{files[name]}]")
+        if stem := get_added_stem(name):
+            shown[name].add(stem)
         if name in ALGORITHMS:
             shown[name].update(it.label for it in ALGORITHMS[name].named_variants)
     return shown
@@ -84,12 +88,20 @@ def select_algorithms(word: str, names: Collection[str]) -> list[str]:
         return [name for name in names if name in ALGORITHMS]
     spelled = canonical_name(canonical_spelling(word, names))
     same = [name for name in names if canonical_name(name) == spelled]
-    if same or not (is_users_code(word) or word.endswith(".py")):
+    if same:
         return same
+    if not (is_users_code(word) or word.endswith(".py")):
+        return [name for name in names if _is_added_as(word, name)]
     alike = [name for name in names if is_users_code(name) and _ends_alike(word, name)]
     # `proj.ring` is `proj/ring.py` rather than `old/proj/ring.py`
     distances = {name: abs(len(_split_place(name)) - len(_split_place(word))) for name in alike}
     return [name for name in alike if distances[name] == min(distances.values())]
+
+
+def _is_added_as(word: str, name: str) -> bool:
+    """Return whether a word such as `lcr` names the added file that holds an algorithm."""
+    stem = get_added_stem(name)
+    return stem is not None and normalize_name(stem) == normalize_name(word)
 
 
 def _ends_alike(word: str, name: str) -> bool:

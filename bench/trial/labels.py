@@ -6,6 +6,8 @@ from pathlib import PurePath, PurePosixPath
 
 from algorithms import ALGORITHMS
 from algorithms.model import Model
+from bench.trial.loader.added_files import get_added_stem
+from bench.trial.loader.infer_class_name import split_name
 from bench.trial.resolve import find_algorithm, is_program, is_users_code, select_variant
 
 Parts = tuple[str, ...]  # the file of an algorithm, then its folders from the inside out
@@ -185,7 +187,13 @@ def pair(names: Iterable[str], others: Iterable[str]) -> dict[str, str]:
 
 def _whole_paths(names: Iterable[str]) -> dict[str, Parts]:
     """Return the paths by name, with a terminator so that equal ones match best."""
-    return {name: (*_path_of(name), "") for name in names}
+    return {name: (*_path_of(_spell_as_path(name)), "") for name in names}
+
+
+def _spell_as_path(name: str) -> str:
+    """Spell an algorithm of a file in `algorithms/` as it is named when given by its path."""
+    stem = get_added_stem(name)
+    return f"algorithms/{stem}.py:{split_name(name)[1]}" if stem else name
 
 
 def _find_nearest(path: Parts, among: dict[str, Parts]) -> list[str]:

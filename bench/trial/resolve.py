@@ -14,6 +14,7 @@ from algorithms.parameter import declared_properties
 from bench._support.exec_errors import explain_format
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench.errors import LoadError
+from bench.trial.loader.added_files import find_added_file, list_added_files
 from bench.trial.loader.infer_class_name import has_directory, list_algorithm_classes, split_name
 from bench.trial.loader.origin import Origin, find_origin, is_built_in, origins
 from bench.trial.loader.user_classes import check_source, forget_changed, load_class
@@ -26,8 +27,16 @@ LOOSELY_TYPED = set[str]()
 
 
 def is_users_code(name: str) -> bool:
-    """Return whether a name refers to user code, which runs only if a command names it."""
+    """Return whether a name refers to user code."""
     return ":" in name or has_directory(name) or name.endswith(".toml")
+
+
+def needs_trust(name: str) -> bool:
+    """Return whether code that a stored run names may be loaded only if a command names it, too.
+
+    The files in the checkout's `algorithms/` need no trust, since `make bench` runs them anyway.
+    """
+    return is_users_code(name) and find_added_file(name) not in list_added_files()
 
 
 def is_program(name: str) -> bool:
@@ -111,10 +120,13 @@ def suggest_algorithm(name: str) -> str:
     """Suggest what to write instead of an unknown name."""
     from difflib import get_close_matches  # node processes never need it
 
-    near = get_close_matches(name, ALGORITHMS, 1)
+    known = list(dict.fromkeys([*ALGORITHMS, *(file.stem for file in list_added_files())]))
+    if name in known:
+        return f"algorithms/{name}.py defines no subclass of Node"
+    near = get_close_matches(name, known, 1)
     if near:
         return f"did you mean {near[0]!r}?"
-    return f"choose {', '.join(ALGORITHMS)}, path/to/file.py:Class or ./program"
+    return f"choose {', '.join(known)}, path/to/file.py:Class or ./program"
 
 
 def prepare_class(name: str) -> type[Node]:

@@ -15,7 +15,7 @@ from bench.runs.start_or_resume import resume_run, start_run
 from bench.runs.storage.reader import find_run, read_manifest
 from bench.runs.storage.rerun_commands import format_resume
 from bench.trial.network.latency import forget_measurements, use_measurements
-from bench.trial.resolve import is_users_code
+from bench.trial.resolve import needs_trust
 from bench.tune import output
 from bench.tune.estimates import Candidate
 from bench.tune.experiment import Experiment
@@ -40,7 +40,7 @@ def restore_options(
             option = name.replace("_", "-")
             raise BadInputError(f"--{option}: it differs from the run to resume; {hint}")
     algorithm = stored["algorithms"] or ""
-    if is_users_code(algorithm) and "algorithms" not in typed:
+    if needs_trust(algorithm) and "algorithms" not in typed:
         raise BadInputError(f"--resume: the run uses {algorithm!r}; if you trust it, add it as -a")
     use_measurements(manifest.measurements)
     return stored

@@ -11,6 +11,7 @@ import pytest
 
 from bench.verify.conformance.static_checks import imported_modules
 from tests import ROOT
+from tests.helpers.sources import list_sources
 
 SOURCES = sorted(path for path in (ROOT / "algorithms").glob("[!_]*/*.py") if path.name != "__init__.py")
 
@@ -29,7 +30,7 @@ def test_an_algorithm_imports_the_model_and_mathematics_alone(path: Path) -> Non
 
 
 def test_algorithms_never_import_the_bench() -> None:
-    for path in (ROOT / "algorithms").rglob("*.py"):
+    for path in list_sources("algorithms"):
         assert not {name for name in imports(path) if name.split(".")[0] == "bench"}, path
 
 
@@ -154,7 +155,7 @@ def is_for_types(node: ast.stmt) -> bool:
 def read_sources() -> dict[str, str]:
     """The text of each module, by name."""
     found = {}
-    for path in [*(ROOT / "bench").rglob("*.py"), *(ROOT / "algorithms").rglob("*.py")]:
+    for path in list_sources("bench", "algorithms"):
         words = path.relative_to(ROOT).with_suffix("").parts
         if "docs" not in words and "package" not in words:
             found[".".join(words).removesuffix(".__init__")] = path.read_text()

@@ -22,7 +22,7 @@ from bench.trial.faults.plan import Injection
 from bench.trial.network.latency import Places, get_given_graph
 from bench.trial.network.places import place_nodes
 from bench.trial.properties import list_columns
-from bench.trial.resolve import is_users_code
+from bench.trial.resolve import needs_trust
 from bench.trial.row import KindCount, Row
 from bench.trial.scenario import Scenario
 
@@ -134,7 +134,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def algorithm_arguments(self) -> tuple[str, ...]:
         """Return the arguments that a rerun needs to load the user's algorithms, if any."""
-        if not any(map(is_users_code, self.names)):
+        if not any(map(needs_trust, self.names)):
             return ()
         return ("-a", ",".join(self.names))
 

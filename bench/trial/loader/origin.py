@@ -11,6 +11,7 @@ import msgspec
 from algorithms import ALGORITHMS
 from bench._support import import_path
 from bench.errors import LoadError
+from bench.trial.loader.added_files import find_added_file
 from bench.trial.loader.import_graph import (
     INIT,
     OURS,
@@ -140,7 +141,9 @@ def trace_imports(name: str) -> ImportGraph | None:
 
 def get_place(name: str) -> str:
     """Return the path or the module that the name of an algorithm refers to."""
-    return ALGORITHMS[name].__module__ if name in ALGORITHMS else split_name(name)[0]
+    if name in ALGORITHMS:
+        return ALGORITHMS[name].__module__
+    return str(find_added_file(name) or split_name(name)[0])
 
 
 def is_path(place: str) -> bool:

@@ -21,6 +21,7 @@ from bench.trial.loader.origin import (
     Origin,
     find_file,
     find_origin,
+    get_place,
     is_built_in,
     locate,
     make_origin,
@@ -204,7 +205,7 @@ def load_copy(origin: Origin) -> ModuleType:
 
 def load_module(name: str) -> ModuleType:
     """Load the file or the module of a class, and record its origin."""
-    place, _ = split_name(name)
+    place = get_place(name)
     graph = None if is_built_in(name) else trace_imports(name)
     if graph is None:
         return importlib.import_module(place)

@@ -7,6 +7,7 @@ from functools import cache
 from types import CodeType
 
 from bench._support.import_path import SUITE_ROOT
+from bench.trial.loader.added_files import is_added_file
 
 
 @cache
@@ -22,8 +23,9 @@ def list_foreign() -> tuple[str, ...]:
 
 def is_users_file(path: str) -> bool:
     """Return whether a file is the user's, and not part of Python, a library or the suite."""
-    is_installed = not {"site-packages", "dist-packages"}.isdisjoint(path.split(os.sep))
-    return not is_installed and not path.startswith(list_foreign())
+    if not {"site-packages", "dist-packages"}.isdisjoint(path.split(os.sep)):
+        return False
+    return not path.startswith(list_foreign()) or is_added_file(path)
 
 
 def is_users_class(kind: type) -> bool:

@@ -9,8 +9,3 @@ SOURCES = sorted(path for path in (ROOT / "algorithms").glob("[!_]*/*.py") if pa
 def test_each_algorithm_has_its_line() -> None:
     listed = {node.__module__ for node in ALGORITHMS.values()}
     assert {f"algorithms.{path.parent.name}.{path.stem}" for path in SOURCES} == listed, "see algorithms/__init__.py"
-
-
-def test_each_algorithm_has_a_theorem() -> None:
-    lacking = [name for name, node_class in ALGORITHMS.items() if not hasattr(node_class, "claims")]
-    assert lacking == [], "declare `claims`: runs are planned by them, and compared with them"

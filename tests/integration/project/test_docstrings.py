@@ -4,6 +4,7 @@ import ast
 import re
 
 from tests import ROOT
+from tests.helpers.sources import list_sources
 
 # The head of a list of names, and an entry in it: `input, output: what it reads and writes`
 HEAD = re.compile(r"(Attributes|Parameters):")
@@ -55,7 +56,7 @@ def invented_names(source: str) -> dict[str, set[str]]:
 
 
 def test_a_docstring_explains_names_that_exist() -> None:
-    sources = [path for part in ("algorithms", "bench") for path in (ROOT / part).rglob("*.py")]
+    sources = list_sources("algorithms", "bench")
     found = {
         str(path.relative_to(ROOT)): invented_names(path.read_text()) for path in sources if "docs" not in path.parts
     }

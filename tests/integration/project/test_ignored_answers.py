@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests import ROOT
+from tests.helpers.sources import list_sources
 
 # Functions that only answer, by the convention of their names or because they are well known
 QUESTION = r"(?:is_\w+|has_\w+|all|any|endswith|startswith|exists|isinstance|inner_text|text_content|approx)"
@@ -26,7 +26,7 @@ def find_ignored_answers(source: str) -> list[int]:
 
 
 def test_no_answer_is_ignored() -> None:
-    paths = [path for part in ("algorithms", "bench", "tests") for path in (ROOT / part).rglob("*.py")]
+    paths = list_sources("algorithms", "bench", "tests")
     found = [f"{path}:{line}" for path in paths for line in find_ignored_answers(path.read_text())]
     assert found == [], "is `assert` missing? If the call is made for its effect, assign its result to `_`"
 
