@@ -53,7 +53,8 @@ class Paxos(Replica):
         self.epoch = 0
         self.ballot = 0
         self.promises: set[Port] = set()
-        # Whether it has repeated its promise
+        # Whether it has sent that promise, and whether it has repeated it
+        self.has_answered = False
         self.asked = False
         self.patience = 1
 
@@ -78,8 +79,10 @@ class Paxos(Replica):
         # Late, or this node itself has promised a higher ballot since
         if msg.ballot != self.ballot or msg.ballot != self.epoch:
             return
-        # A node that repeats its promise has not heard of the outcome
-        if port in self.promises and self.leader == self.id:
+        # A node has not heard of the outcome if it repeats its promise, or may not have if it
+        # answers only a repeated request
+        is_uninformed = port in self.promises or self.patience > 1
+        if is_uninformed and self.leader == self.id:
             self.send(port, Accept(self.ballot))
         self.promises.add(port)
         self.lead()
@@ -106,6 +109,7 @@ class Paxos(Replica):
         if msg.ballot > self.epoch:
             self.promise(msg.ballot)
         if msg.ballot == self.epoch:
+            self.has_answered = True
             self.send(port, Promise(msg.ballot))
         else:
             self.send(port, Nack(self.epoch))
@@ -116,6 +120,7 @@ class Paxos(Replica):
         There is no leader until one announces itself.
         """
         self.leader = None
+        self.has_answered = False
         self.asked = False
         self.save(Promised(ballot))
         self.wait()
@@ -167,8 +172,9 @@ class Paxos(Replica):
         elif in_vain or not self.epoch:
             self.prepare()
         else:
-            # Perhaps the promise was lost, or the outcome
-            self.asked = True
+            # Perhaps the promise was lost, or the outcome. After a `Nack`, it is the first promise
+            self.asked = self.has_answered
+            self.has_answered = True
             self.send(owner, Promise(self.epoch))
             self.wait()
 

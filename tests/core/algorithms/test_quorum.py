@@ -223,8 +223,8 @@ def judge_ballots(node_class: type[Node]) -> None:
         for _ in range(4):
             ballots.add(node.epoch)
             hear(node, node.ports[0], Nack(node.epoch + 1))
-            node.fire("wait")
-            node.fire("wait")
+            for _ in ("promises", "repeats its promise", "prepares"):
+                node.fire("wait")
         ballots.add(node.epoch)
     assert len(ballots) == 5 * 4
 
@@ -428,3 +428,19 @@ def test_zookeeper_elects_again_after_a_restart_during_a_cut(down: str) -> None:
     fault = f"cut:f1-f2,for=6s+crash:f1,at=200ms,for={down}+crash:f2,at=3s,for=4s"
     row, _ = trial(Simulate(), "zookeeper_fle", 3, fault, detector="heartbeat:direct")
     assert (row.cut_outcome, row.verdict, row.violations) == ("recovers", "elected", 0)
+
+
+@pytest.mark.parametrize("algorithm", BY_QUORUM)
+@pytest.mark.parametrize(
+    ("fault", "seed"), [("cut:all-to-leader,for=5s", 1), ("cut:all-to-f1,for=5s", 5), ("cut:all-to-f1,for=2s", 2)]
+)
+def test_a_node_that_missed_an_election_does_not_depose_the_leader_later(algorithm: str, fault: str, seed: int) -> None:
+    ids = [1, 2, 3, 4, 5]
+    random.Random(seed).shuffle(ids)
+    conditions = {"delta": 0.05, "latency": "20ms", "horizon": 120, "detector": "heartbeat:direct"}
+    scenario = Scenario(algorithm=algorithm, ids=tuple(ids), seed=seed, faults=parse_joined(fault), **conditions)
+    execution = Simulate().run(scenario)
+    _, heal = execution.fired
+    last_win = max(interval.begin for interval in execution.monitor.intervals)
+    # A node may bring a higher ballot when the links heal, but not after its timeouts
+    assert last_win - heal.time < 8 * scenario.delta * 1e9
