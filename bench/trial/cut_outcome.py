@@ -17,6 +17,7 @@ from bench.trial.scenario import Scenario
 
 STEP_DOWN_TIMEOUTS = 2  # within which an old leader may step down, as etcd's does
 MIN_CUT_TIMEOUTS = 4  # a shorter cut ends before a failover and that step could
+ROUNDING_NS = 10  # a cut's begin and end are each rounded to whole ns, so it may be that much short
 MIN_LOSSES = 4  # of repeated elections; a leader stops serving and then steps down, which is two
 
 
@@ -66,7 +67,7 @@ def classify_cut(
     """
     history = list(history)
     states = _select_during(history, begin, end)
-    if not states or end - begin < MIN_CUT_TIMEOUTS * timeout * 1e9:
+    if not states or end - begin + ROUNDING_NS < MIN_CUT_TIMEOUTS * timeout * 1e9:
         return None
     tolerated = STEP_DOWN_TIMEOUTS * timeout * 1e9
     overlaps = list(_measure_overlaps(states, end))

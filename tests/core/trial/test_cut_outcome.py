@@ -42,6 +42,12 @@ def classify(changes, has_quorum=True, length=5):
     return classify_cut(history, 0, length * SECOND, 0.5, has_quorum)
 
 
+@pytest.mark.parametrize(("missing_ns", "outcome"), [(0, "undisturbed"), (1, "undisturbed"), (1000, None)])
+def test_a_cut_of_four_timeouts_has_an_outcome_even_if_its_times_were_rounded(missing_ns, outcome):
+    history = [Leadership(-1, frozenset([0]), 0)]
+    assert classify_cut(history, 0, SECOND - missing_ns, 0.25, has_quorum=True) == outcome
+
+
 DEPOSED = [(0, [0], None), (0.4, [0, 1], 1)]
 HISTORIES = {
     "nothing happens": ([], "undisturbed"),
