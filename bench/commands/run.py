@@ -30,7 +30,7 @@ from bench.runs.sweep import store_projections, sweep
 from bench.trial.events import Log
 from bench.trial.row import Row, SystemTrial, Trial, list_cells
 from bench.trial.tolerated_failure_rate import FailureRateTracker
-from bench.trial.undeclared_knowledge import list_knowledge_hints
+from bench.trial.undeclared_knowledge import list_knowledge_hints, list_timing_hints
 
 if TYPE_CHECKING:
     from bench.engines.base.run_on_dask import Cluster
@@ -271,6 +271,7 @@ def print_failures(run: Run, broken: Sequence[Row]) -> None:
         parts = [describe_failure(row)]
         if isinstance(row, Trial):
             parts += list_knowledge_hints(row.algorithm)
+            parts += list_timing_hints(row.algorithm, row.false_suspicions)
         if row.trial in kept:
             parts.append(f"inspect: {format_command('trace', run.folder, row.trial)}")
         if replay := format_replay(run.folder, run.manifest, row.trial):

@@ -17,6 +17,7 @@ from bench.trial.parameter_units import split_parameters
 from bench.trial.resolve import find_variant, is_program
 from bench.trial.row import DEADLOCK, Row, SystemTrial, Trial
 from bench.trial.scenario import Scenario
+from bench.trial.withheld import explain_withheld
 
 MAX_NAMED = 3  # algorithms or faults in one line
 MAX_EXPLAINED = 5  # non-terminating cells that are diagnosed; each takes up to a second
@@ -33,6 +34,8 @@ def explain_horizon(row: Row, scenario: Scenario) -> str | None:
         needed = row.n - scenario.node_class.model.spares(row.n)
         why = f"fewer than {needed} of {row.n} nodes are alive, so no leader can be elected"
         return f"{row.algorithm}, n={row.n}, {row.fault}: no quorum: {why}"
+    if row.withheld:
+        return f"{row.algorithm}, n={row.n}, {row.fault}: {explain_withheld(row.withheld)}"
     if row.is_deadlock:
         return f"{row.algorithm}, n={row.n}, {row.fault}: {DEADLOCK}"
     if row.stop != StopReason.HORIZON:
@@ -175,8 +178,8 @@ class RunWarnings:
         if row.cut_shape and not row.is_broken:
             return  # the summary counts its outcome
         # Within the model, a deadlock is reported as a failure instead
-        is_excused_deadlock = row.is_deadlock and not row.is_broken
-        if row.stop == StopReason.HORIZON or row.no_quorum or is_excused_deadlock:
+        is_excused = row.withheld or (row.is_deadlock and not row.is_broken)
+        if row.stop == StopReason.HORIZON or row.no_quorum or is_excused:
             kind = (row.algorithm, row.n, row.fault)
             self.unfinished.setdefault(kind, (row, planned.scenario))
 

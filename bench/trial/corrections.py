@@ -299,6 +299,17 @@ CORRECTIONS = (
         lambda it: it.has_nodes,
         columns=("max_hop_s",),
     ),
+    Correction(
+        10,
+        "a node that missed an election no longer deposes the leader",
+        lambda it: read_fault(it.spec.undelayed).names != ("none",),
+        file="quorum/paxos.py",
+    ),
+    Correction(
+        10,
+        "an election that fails for want of a suspicion or a rerun is now outside the model",
+        lambda it: it.is_blamed and _may_lack_suspicion(it),
+    ),
 )
 
 
@@ -347,6 +358,14 @@ def _restarts_among_faults(spec: FaultSpec) -> bool:
 def _may_end_misinformed(trial: StoredTrial) -> bool:
     may_miss_crash = _crashes(trial.spec) and len(trial.spec.parts) > 1 and not trial.is_direct
     return trial.has_settled or (trial.ran_out and may_miss_crash)
+
+
+def _may_lack_suspicion(trial: StoredTrial) -> bool:
+    if OldSetting.RULES in trial.old_settings:
+        return False
+    if trial.has_own_heartbeats:
+        return "reelection.py" in trial.files and _crashes(trial.spec)
+    return trial.has_dead or (not trial.all_start and bool(trial.spec.actions))
 
 
 def _crashes(spec: FaultSpec) -> bool:

@@ -17,6 +17,7 @@ from bench.trial.faults.parser import Faults
 from bench.trial.faults.planner import is_covered
 from bench.trial.scenario import Scenario, allows_recovery
 from bench.trial.stabilization import ends_with_faulty_links, has_stabilized
+from bench.trial.withheld import Withheld, find_withheld
 
 
 class FinalState(msgspec.Struct):
@@ -89,8 +90,8 @@ def was_timely(execution: Execution, scenario: Scenario) -> bool:
 
 
 def may_lack_leader(model: Model, execution: Execution, scenario: Scenario) -> bool:
-    """Return whether network or detector excuse an election that failed, though no violation."""
-    if has_detector_failed(execution, scenario):
+    """Return whether network, detector or suite excuse a failed election, though no violation."""
+    if has_detector_failed(execution, scenario) or find_withheld(execution, scenario):
         return has_no_leader(model, execution, scenario)
     if was_timely(execution, scenario) and not execution.dropped:
         return False
@@ -101,6 +102,17 @@ def may_lack_leader(model: Model, execution: Execution, scenario: Scenario) -> b
     if model.timing != "partially synchronous" or execution.stop != StopReason.HORIZON:
         return False
     return not has_stabilized(execution, scenario)
+
+
+def find_excuse(execution: Execution, scenario: Scenario) -> Withheld | None:
+    """Return what the suite withheld, if only that puts a failed election outside the model."""
+    withheld = find_withheld(execution, scenario)
+    model = scenario.node_class.model
+    if withheld is None or execution.stop in (StopReason.ERROR, StopReason.KILLED):
+        return None
+    if execution.monitor.violations or not meets_assumptions(model, execution, scenario):
+        return None
+    return withheld if has_no_leader(model, execution, scenario) else None
 
 
 def has_no_leader(model: Model, execution: Execution, scenario: Scenario) -> bool:

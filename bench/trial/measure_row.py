@@ -18,6 +18,7 @@ from bench.trial.fault_log import format_fault_log
 from bench.trial.judge_election import (
     FinalState,
     compute_outcome,
+    find_excuse,
     has_fallen_apart,
     is_within_model,
     may_fail,
@@ -200,6 +201,7 @@ def make_row(  # noqa: PLR0913
         **measure_availability(execution, scenario)._asdict(),
         cut_outcome=measure_cut_outcome(execution, scenario) or "",
         guard=execution.guard,
+        withheld=find_excuse(execution, scenario) or "",
         counted_s=_measure_counting(execution, scenario),
         log_lost=execution.log_lost,
         leader_values=read_leader_values(scenario, outcome.leader),

@@ -221,6 +221,7 @@ class Trial(Row, kw_only=True):
     option_clock: str = ""  # empty unless the engine is `processes`
     guard: str = ""  # that stopped the trial before its horizon, such as `31,250 messages`
     counted_s: float | None = None  # for how long its own heartbeats were counted, if it settled
+    withheld: str = ""  # the `Withheld` that puts its failure to elect outside the model
     # Not one column, but one for each node property: the leader's values by `leader_column`
     leader_values: dict[str, float] = {}
 

@@ -23,6 +23,9 @@ GRANTED_BY = {
     "self.view.diameter": ("diameter", None),
 }
 PORTS = {"port", "self.ports", "*self.ports"}
+DECLARE_SYNCHRONY = (
+    'an algorithm that needs a failure detector that is never wrong declares timing="synchronous"'
+)
 
 
 def add_knowledge_hint(failure: str, algorithm: str) -> str:
@@ -34,6 +37,16 @@ def warn_of_undeclared(algorithm: str) -> None:
     """Warn of what an algorithm may have to declare, after a failure that has no text."""
     for hint in list_knowledge_hints(algorithm):
         warnings.warn(f"{algorithm}: {hint}", ElectionBenchWarning, 2)
+
+
+def list_timing_hints(algorithm: str, false_suspicions: int) -> list[str]:
+    """Return the way out for a user's algorithm that failed after so many false suspicions."""
+    if not false_suspicions or not is_users_code(algorithm):
+        return []
+    model = find_algorithm(algorithm).model
+    # A quorum, a rerun or a heartbeat of its own has to cope with a false suspicion
+    relies_on_detector = model.failures == "crash" and model.pulse is None
+    return [DECLARE_SYNCHRONY] if relies_on_detector and model.timing != "synchronous" else []
 
 
 def format_remedy(word: str) -> str:

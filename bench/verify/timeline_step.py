@@ -16,6 +16,7 @@ from bench.regress.oracle.checked_simulation import replay_command
 from bench.trial.execution_record import Execution, StopReason
 from bench.trial.limits import MAX_IN_FLIGHT
 from bench.trial.scenario import find_variant
+from bench.trial.undeclared_knowledge import list_timing_hints
 from bench.verify.options import VerifyOptions
 from bench.verify.output import INDENT, Write, draw_counterexample, fold
 from bench.verify.size_result import SizeResult
@@ -157,6 +158,7 @@ def report_timeline(options: VerifyOptions, trial: TimelineTrial, write: Write) 
         lines.insert(0, f"{INDENT}once the first leader is established:")
     if row.false_suspicions:
         lines.append(f"{INDENT}the failure detector, which uses heartbeats, suspects a live node")
+    lines += [INDENT + it for it in list_timing_hints(row.algorithm, row.false_suspicions)]
     story = "\n".join([*lines, f"{INDENT}WRONG: {details}"])
     drawn = draw_counterexample(options, log, f"{story}\n\n{command}\n")
     write(f"{scenario.algorithm}  n={scenario.n}  ids {row.ids}: {what}, in this timeline")

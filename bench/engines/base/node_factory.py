@@ -6,12 +6,13 @@ from functools import partial
 from typing import Any
 
 from algorithms.effects import Surroundings
-from algorithms.model import NEXT, Id, Model, Node, Port, Position, View
+from algorithms.model import NEXT, Id, Node, Port, Position, View
 from algorithms.parameter import declared_properties
 from algorithms.reelection import Links, Reelection, World
 from bench.trial.network.topology import TOPOLOGIES, Distances, LinkBuilder
 from bench.trial.resolve import SHARED_RNGS
 from bench.trial.scenario import Scenario
+from bench.trial.withheld import suspects_dead_nodes
 
 NodeFactory = Callable[[Position, int], Node]  # of the node at a position, in an incarnation
 ONE_PORT = (NEXT,)
@@ -137,14 +138,6 @@ def _make_reelected(
         return node
 
     return make
-
-
-def suspects_dead_nodes(model: Model) -> bool:
-    """Return whether the failure detector reports the nodes that are down from the start."""
-    if model.failures == "crash" and model.topology == "complete":
-        # With bounded delays or heartbeats, finding them is a part of the election's cost
-        return model.timing != "synchronous" and model.pulse is None
-    return model.failures == "minority"
 
 
 def _make_alone(

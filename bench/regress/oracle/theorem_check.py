@@ -18,6 +18,7 @@ from bench.trial.measure_row import make_row
 from bench.trial.network.topology import make_arrangement
 from bench.trial.row import KindCount, Trial
 from bench.trial.scenario import Scenario, find_algorithm
+from bench.trial.withheld import explain_withheld
 
 if TYPE_CHECKING:  # they need Linux, and `verify` does not
     from bench.engines.processes.launcher_client import LauncherClient
@@ -287,6 +288,8 @@ def judge_trial(
     may_rerun = attempt < MODEL_ATTEMPTS
     if row.error:
         return CheckedTrial(row, [row.error], attempt)
+    if row.withheld:
+        return CheckedTrial(row, [explain_withheld(row.withheld)], attempt)
     if may_rerun and violated_timing(row, scenario):
         return None
     failure = explain_failure(engine, scenario, row)

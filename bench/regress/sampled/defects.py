@@ -13,6 +13,7 @@ from bench.regress.sampled.message_attribution import (
 )
 from bench.regress.sampled.samples import CountSample, make_simulation
 from bench.trial.loader.tracebacks import find_user_line
+from bench.trial.undeclared_knowledge import list_timing_hints
 
 SEARCHED_TRIALS = 200  # for a `run` with the same defect
 
@@ -21,12 +22,15 @@ def describe_defect(case: SampledCase, sample: CountSample, defect: str) -> str:
     """Say in how many trials a defect occurred. An exception is that of the first."""
     reps = sample.defects[defect]
     trials = f"{len(reps)} of {sample.trials} trials"
-    if defect == SPLIT_BRAIN:
-        return f"split brain: two leaders in {trials}, which its model rules out"
-    if defect == DEADLOCK:
-        return f"deadlock: the nodes fall silent without an agreed leader in {trials}"
     simulation = make_simulation(case, reps[0])
-    error = simulation.run().error
+    execution = simulation.run()
+    hints = list_timing_hints(case.algorithm, execution.false_suspicions)
+    way_out = "".join(f" ({hint})" for hint in hints)
+    if defect == SPLIT_BRAIN:
+        return f"split brain: two leaders in {trials}, which its model rules out{way_out}"
+    if defect == DEADLOCK:
+        return f"deadlock: the nodes fall silent without an agreed leader in {trials}{way_out}"
+    error = execution.error
     if simulation.raised and (line := find_user_line(simulation.raised)):
         error += f" ({line})"
     return f"{trials} raise {error}"

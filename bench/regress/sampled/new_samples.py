@@ -19,9 +19,10 @@ from bench.regress.sampled.samples import (
 )
 from bench.trial.availability import ends_in_deadlock
 from bench.trial.execution_record import StopReason
-from bench.trial.judge_election import was_disconnected
+from bench.trial.judge_election import find_excuse, was_disconnected
 from bench.trial.row import DEADLOCK
 from bench.trial.scenario import find_algorithm, is_program
+from bench.trial.withheld import explain_withheld
 
 MAX_ENDLESS_TRIALS = 3  # a case is left out if it begins with so many, since each takes long
 # Under a fault that the model excludes, a case is gated only if at most this fraction fails.
@@ -85,6 +86,8 @@ def explain_failure(case: SampledCase) -> str:
         reason = f"the algorithm raises {execution.error}"
     elif was_disconnected(execution, scenario):
         reason = "the fault disconnects the graph"
+    elif withheld := find_excuse(execution, scenario):
+        reason = explain_withheld(withheld)
     elif ends_in_deadlock(execution, scenario):
         reason = DEADLOCK
     elif execution.stop == StopReason.HORIZON:

@@ -189,7 +189,9 @@ class Results:
         variant = self.variant(algorithm)
         if known := variant.built_in:
             return is_one_shot(known.model)
-        return variant.algorithm in self.metadata.one_shot
+        # The suite reruns no algorithm that has heartbeats of its own
+        has_pulse = variant.algorithm in self.metadata.own_heartbeats
+        return variant.algorithm in self.metadata.one_shot and not has_pulse
 
     @once
     def list_conditions(self) -> list[Conditions]:

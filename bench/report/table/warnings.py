@@ -14,6 +14,7 @@ from bench.report.narrative.clocks import name_clocks
 from bench.report.narrative.run_metadata import format_busy_machine, format_unfinished
 from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.format_names_and_units import fault_title, format_availability, name_some
+from bench.trial.withheld import explain_withheld
 
 MAX_NAMED_CELLS = 3
 
@@ -41,6 +42,7 @@ def list_warnings(results: Results, counts_failures: bool = True) -> Iterator[Ru
         if text:
             yield RunWarning(f"{text}.", is_tally=True)
     for text in (
+        *describe_withheld(book),
         describe_disconnection(book.main),
         describe_unpaired(book.main),
         describe_other_clock(book.main),
@@ -84,6 +86,15 @@ def describe_disconnection(results: Results) -> str | None:
     has_overlay = (valid["overlay"] != "").any()
     spared = ", while an overlay's messages still cross that node" if has_overlay else ""
     return f"{text} No algorithm for graphs can elect one leader then{spared}."
+
+
+def describe_withheld(results: Results) -> Iterator[str]:
+    """Say whose elections failed for want of something that the suite never gave them."""
+    valid = results.valid
+    for withheld in filter(None, valid["withheld"].dropna().unique()):
+        names = valid.loc[valid["withheld"] == withheld, "algorithm"]
+        labels = name_some([results.variant(name).label for name in names.unique()])
+        yield f"In {pluralize(len(names), 'trial')} of {labels}, {explain_withheld(withheld)}."
 
 
 def describe_searches(results: Results) -> Iterator[str]:

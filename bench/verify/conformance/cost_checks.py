@@ -6,7 +6,13 @@ from bench.regress.oracle.random_scenarios import DRAWN_SIZES, draw_scenarios
 from bench.regress.oracle.theorem_check import Runner, check_trial
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario, find_algorithm
-from bench.verify.conformance.invariants import blame_rerun, make_check_scenario, reruns_last
+from bench.verify.conformance.invariants import (
+    blame_rerun,
+    is_excused,
+    make_check_scenario,
+    reruns_last,
+    warn_of_excuse,
+)
 
 
 def check_witness(algorithm: str, engine: Runner) -> None:
@@ -43,7 +49,10 @@ def check_against_theorem(engine: Runner, scenario: Scenario) -> Trial:
     """Run a trial, and fail if it differs from the closed form."""
     with blame_rerun(scenario), blame_algorithm(scenario, engine.name):
         checked = check_trial(engine, scenario)
-        if checked.wrong and checked.row.is_broken:
+        if is_excused(checked.row):
+            warn_of_excuse(checked.row)
+            return checked.row
+        if checked.wrong and (checked.row.is_broken or checked.row.withheld):
             hint = "elect the same live leader in every live node"
             raise_nonconforming("; ".join(checked.wrong), hint, scenario, engine.name)
     if checked.wrong:

@@ -1,10 +1,12 @@
 """Run a trial, and check the invariants that hold for every trial within the model."""
 
+import warnings
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
 from algorithms.model import Id
+from bench.errors import ElectionBenchWarning
 from bench.regress.oracle.checked_simulation import (
     NonconformingError,
     blame_algorithm,
@@ -21,6 +23,7 @@ from bench.trial.execution_record import Execution, StopReason, TrialVerdict
 from bench.trial.judge_election import may_fail, was_disconnected
 from bench.trial.row import DEADLOCK, KindCount, Trial
 from bench.trial.scenario import Scenario, trial_seed
+from bench.trial.withheld import Withheld, explain_withheld
 from bench.verify.rerun import is_rerun
 
 # A trial is repeated because a hop slower than delta says nothing about a synchronous algorithm
@@ -68,11 +71,25 @@ def run_and_check(engine: Runner, scenario: Scenario) -> tuple[Trial, list[KindC
             row, kinds = measure_trial(execution, scenario, engine.name)
             if row.invalid_reason:  # as if a busy machine deposed the leader just before its crash
                 continue
-            if row.within_model or row.error or may_fail(scenario.node_class, row.verdict):
+            is_final = row.within_model or row.error or row.withheld
+            if is_final or may_fail(scenario.node_class, row.verdict):
                 break
-        if row.error or not was_disconnected(execution, scenario):
+        if is_excused(row):
+            warn_of_excuse(row)
+        elif row.error or not was_disconnected(execution, scenario):
             check_row(row, scenario, engine.name)
     return row, kinds, execution
+
+
+def is_excused(row: Trial) -> bool:
+    """Return whether a node waited in vain for a suspicion. A missing rerun has a note instead."""
+    return row.withheld in (Withheld.DEAD_NODE, Withheld.SUSPICION)
+
+
+def warn_of_excuse(row: Trial) -> None:
+    """Say that trials like this one are not checked. Python shows equal warnings only once."""
+    unchecked = f"some trials are not checked: {explain_withheld(row.withheld)}"
+    warnings.warn(unchecked, ElectionBenchWarning, 1)
 
 
 def check_row(row: Trial, scenario: Scenario, engine: str) -> None:
@@ -114,7 +131,7 @@ def measure_invariants(engine: Runner, scenario: Scenario) -> dict[str, object]:
     """
     row, kinds, execution = run_and_check(engine, scenario)
     loose = schedule_dependent_kinds(execution, scenario)
-    if loose is None:
+    if loose is None or is_excused(row):
         return {}
     claims = getattr(scenario.node_class, "claims", None)
     found = dict[str, object]()

@@ -69,5 +69,5 @@ def __getattr__(name: str) -> type[Node]:
 
 def add_padding(kind: type[Message]) -> Any:
     """Return a subclass of a message type with a long field at its end."""
-    padding = ("padding", str, PADDING)
+    padding = ("conformance_padding", str, PADDING)  # a message may have a `padding` of its own
     return msgspec.defstruct(kind.__name__, [padding], bases=(kind,), frozen=True)

@@ -75,7 +75,9 @@ def check_agreement(algorithm: str, engine: Runner) -> None:
     scenarios = draw_scenarios(algorithm, 200, 4, "simulate", faults=("none",))
     verdicts = [check_stepwise_agreement(scenario) for scenario in scenarios]
     elected = verdicts.count(TrialVerdict.ELECTED)
-    if elected / len(verdicts) < 0.8:
+    # Any other election has raised its failure, unless that was outside the model
+    is_implicit = find_algorithm(algorithm).model.election == "implicit"
+    if is_implicit and elected / len(verdicts) < 0.8:
         what = f"{elected} of {len(verdicts)} elections elected a leader"
         hint = "declare an implicit election only if it rarely fails"
         raise_nonconforming(what, hint, algorithm)

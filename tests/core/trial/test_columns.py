@@ -229,6 +229,12 @@ def a_guard_stops_a_storm_while_a_leader_serves() -> tuple[Columns, Columns]:
 
 
 @written
+def no_node_learns_of_a_dead_one() -> tuple[Columns, Columns]:
+    row = History("bully", dead=(2,)).row()
+    return asdict(row), {"verdict": "no_leader", "within_model": False, "withheld": "dead node"}
+
+
+@written
 def an_isolated_leader_never_steps_down() -> tuple[Columns, Columns]:
     history = History("raft", fault="cut:leader,for=80ms")
     history.elect(0, leader=0, voters=[0, 1, 2])

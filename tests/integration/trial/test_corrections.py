@@ -48,6 +48,8 @@ EXAMPLES = [
     *trials(n=3, link_delay="five-regions"),
     *trials("flood_max", topology="grid", dead="1"),
     *trials("raft", option_ids="worst"),
+    *trials("paxos", fault="leader-crash"),
+    *trials(dead="1", **FAILED | {"within_model": True}),
     *system_trials(fault="pause:leader,for=1s"),
 ]
 SEARCHED = {"worst": ["raft"]}

@@ -1,0 +1,83 @@
+"""A node that waits for what the suite withholds is not blamed, and any other failure still is."""
+
+import pytest
+from election_bench import ElectionBenchWarning
+
+from bench.engines.simulate.run_trial import Simulate
+from bench.regress.oracle.checked_simulation import CheckedSimulator
+from bench.trial.measure_row import make_row
+from bench.trial.undeclared_knowledge import list_timing_hints
+from bench.verify.conformance.fault_checks import check_lone
+from bench.verify.conformance.schedule_checks import check_agreement
+from tests import ROOT
+from tests.helpers.commands import bench
+from tests.helpers.histories import History, make_scenario
+
+FILE = ROOT / "tests/user_algorithms/halting.py"
+HALTING, ASYNCHRONOUS, BEATING = (f"{FILE}:{name}" for name in ("Halting", "Asynchronous", "Beating"))
+
+
+def simulate(algorithm, fault="none", **more):
+    scenario = make_scenario(algorithm, 4, fault, **more)
+    row, _ = make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")
+    return row
+
+
+def judge(row):
+    return row.withheld, row.within_model, row.is_broken
+
+
+def test_a_dead_node_that_was_never_reported():
+    assert judge(simulate(HALTING, dead=(1,))) == ("dead node", False, False)
+
+
+def test_a_crash_without_a_rerun():
+    assert judge(simulate(BEATING, "leader-crash")) == ("rerun", False, False)
+
+
+def test_a_trial_that_elects_keeps_its_count():
+    row = simulate("bully", dead=(3,))
+    assert (row.is_elected, *judge(row)) == (True, "", True, False)
+    assert judge(simulate(BEATING, "crash:f1")) == ("", True, False)
+
+
+@pytest.mark.parametrize("algorithm", [ASYNCHRONOUS, "paxos", "raft", "ring"])
+def test_an_algorithm_that_knows_of_the_dead_node_or_has_heartbeats_is_still_blamed(algorithm):
+    assert judge(History(algorithm, 5, dead=(1,)).row()) == ("", True, True)
+
+
+def test_split_brain_still_fails():
+    history = History("bully", dead=(2,))
+    history.elect(1, leader=0, voters=[0])
+    history.follow(2, leader=1, nodes=[1])
+    assert judge(history.row()) == ("", True, True)
+
+
+@pytest.mark.parametrize(
+    ("initiators", "crashes", "withheld"), [("one", 2, "suspicion"), ("one", 1, ""), ("all", 2, "")]
+)
+def test_initiators_excuse_a_failure_only_after_a_second_fault(initiators, crashes, withheld):
+    history = History("paxos", 5, "crash:leader+crash:f1", initiators=initiators)
+    history.elect(1, leader=0, voters=range(5))
+    for position in range(crashes):
+        history.inject(10 + position, "crash", position, name="crash:leader")
+    assert judge(history.row()) == (withheld, not withheld, not withheld)
+
+
+def test_run_says_why_and_passes(tmp_path):
+    words = ("-a", HALTING, "-n", "4", "--dead", "1", "-f", "none", "-t", "1", "-e", "simulate", "--no-report")
+    done = bench("run", *words, "-o", "run", cwd=tmp_path)
+    assert "outside the model, because the failure detector never reported the nodes of --dead" in done.stderr
+
+
+@pytest.mark.parametrize("check", [check_lone, check_agreement])
+def test_conformance_says_what_it_does_not_check(check):
+    with pytest.warns(ElectionBenchWarning, match="some trials are not checked.*--dead"):
+        check(HALTING, CheckedSimulator())
+
+
+def test_split_brain_after_a_false_suspicion_names_the_way_out(tmp_path):
+    words = ("-a", ASYNCHRONOUS, "-n", "4", "-f", "false-suspicion", "-t", "1", "-e", "simulate", "--no-report")
+    done = bench("run", *words, "-o", "run", cwd=tmp_path, code=1)
+    assert 'declares timing="synchronous"' in done.stderr
+    assert list_timing_hints(ASYNCHRONOUS, 0) == list_timing_hints(HALTING, 1) == []
