@@ -74,7 +74,9 @@ def test_no_slow_link_excuses_two_leaders_of_a_term() -> None:
     + [(algorithm, 5, False, False) for algorithm in ("raft", "bully")],
 )
 def test_how_many_of_five_nodes_may_be_down(algorithm, dead, is_within, no_quorum) -> None:
-    row = History(algorithm, 5, dead=tuple(range(dead))).row()
+    history = History(algorithm, 5, dead=tuple(range(dead)))
+    history.elect(1, leader=4, voters=history.scenario.live)
+    row = history.row()
     assert (row.within_model, row.no_quorum) == (is_within, no_quorum)
 
 
