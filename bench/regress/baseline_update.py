@@ -20,10 +20,13 @@ from bench.regress.baseline import (
     write_baseline,
 )
 from bench.regress.baseline_identity import identify
+from bench.regress.case_result import CaseResult
 from bench.regress.election_table import summarize_entries
-from bench.regress.exact_cases import CaseResult
+from bench.regress.judge import can_accept
+from bench.regress.measurements import ExactMeasurement
+from bench.regress.renewal import Renewal
 from bench.regress.sampled.mean_comparison import format_fraction
-from bench.regress.sampled.samples import sum_means
+from bench.regress.sampled.samples import CountSample, sum_means
 from bench.regress.sampled.unreached_lines import list_unreached
 from bench.regress.sampled_gate import baseline_samples
 from bench.trial.scenario import find_algorithm
@@ -33,7 +36,7 @@ def update_baseline(
     path: Path,
     stored: Baseline,
     labels: Mapping[str, str],
-    results: Sequence[CaseResult],
+    renewal: Renewal,
     because: str | None,
 ) -> Verdict:
     """Write the measured counts to the baseline, and return the verdict.
@@ -41,23 +44,23 @@ def update_baseline(
     Nothing is written while a case fails. `because` accepts those that may be accepted, and is
     stored with them.
     """
+    results, counts = renewal
     if refusal := explain_refusal([result for result in results if result.fails]):
         return Verdict(Decision.FAIL, f"{path}: not rewritten, {refusal}")
 
-    counts = collect_entries(results)
     entries = retained_entries(stored, labels) | counts
     for name, label in labels.items():
         own = [result for result in results if result.algorithm == name]
         defects = tuple(sorted({defect for result in own for defect in result.defects}))
         entries[label + IDENTITY_SUFFIX] = replace(identify(name, path), known_failures=defects)
         entries |= summarize_entries(name, label, counts)
-        if because and any(map(needs_reason, own)):
+        if because and any(needs_reason(it, counts.get(it.name)) for it in own):
             entries[label + REASON_SUFFIX] = because
     is_new = not path.exists()
     write_baseline(path, entries)
-    notes = [f"gated with failed elections: {it}" for it in list_failures(labels, results)]
+    notes = [f"gated with failed elections: {it}" for it in list_failures(labels, counts, results)]
     notes += [f"not gated: {gap}" for gap in list_gaps(labels, entries, results)]
-    if kept := sum(map(keeps_other_trials, results)):
+    if kept := sum(keeps_other_trials(it, counts.get(it.name)) for it in results):
         cases = f"{pluralize(kept, 'case')} whose new trials are not clearly better"
         notes.append(f"kept the stored trials of {cases}; to replace them, add --because 'REASON'")
     for note in notes:
@@ -72,7 +75,7 @@ def explain_refusal(failing: Sequence[CaseResult]) -> str | None:
     broken = [result for result in failing if result.wrong]
     if broken:
         hint = "correct the algorithm or its claims first"
-        if all(result.is_recordable for result in broken):
+        if can_accept(broken):
             hint = "correct the algorithm, or record a known failure: --update --because '...'"
         return f"because of {pluralize(len(broken), 'broken case')}; {hint}"
     if failing:
@@ -81,18 +84,22 @@ def explain_refusal(failing: Sequence[CaseResult]) -> str | None:
     return None
 
 
-def needs_reason(result: CaseResult) -> bool:
+def needs_reason(result: CaseResult, entry: Entry | None) -> bool:
     """Return whether an update accepts a case, or stores a higher mean that did not fail."""
-    if result.entry is None or result.sample_before is None:
-        return bool(result.because)
-    return bool(result.because) or sum_means(result.entry) > sum_means(result.sample_before)
-
-
-def keeps_other_trials(result: CaseResult) -> bool:
-    """Return whether a case keeps its stored trials, although today's differ."""
-    if result.sample is None or result.entry is None:
+    if result.because:
+        return True
+    before = result.sample_before
+    if before is None or not isinstance(entry, CountSample):
         return False
-    return result.entry is result.sample_before and result.entry.totals != result.sample.totals
+    return sum_means(entry) > sum_means(before)
+
+
+def keeps_other_trials(result: CaseResult, entry: Entry | None) -> bool:
+    """Return whether a case keeps its stored trials, although today's differ."""
+    compared = result.comparison
+    if compared is None or entry is not compared.before:
+        return False
+    return compared.before.totals != compared.now.totals
 
 
 def describe_update(stored: Baseline, entries: Mapping[str, Entry], cases: Collection[str]) -> str:
@@ -108,30 +115,24 @@ def describe_update(stored: Baseline, entries: Mapping[str, Entry], cases: Colle
 
 def can_update(results: Iterable[CaseResult], because: str | None) -> bool:
     """Return whether no case fails, or `because` may accept all that do."""
-    failing = [result for result in results if result.fails]
-    if not because:
-        return not failing
-    return all(result.is_recordable for result in failing if result.wrong)
+    if because:
+        return can_accept(results)
+    return not any(result.fails for result in results)
 
 
-def accept_growth(results: Sequence[CaseResult], because: str | None) -> None:
-    """Give each failing case the user's reason, unless one of them prevents an update."""
-    if can_update(results, because):
-        for result in results:
-            if result.fails:
-                result.because = because
-
-
-def list_failures(labels: Mapping[str, str], results: Sequence[CaseResult]) -> Iterator[str]:
+def list_failures(
+    labels: Mapping[str, str], entries: Mapping[str, Entry], results: Sequence[CaseResult]
+) -> Iterator[str]:
     """Describe the stored cases in which some elections end without one leader."""
     for name, label in labels.items():
         if find_algorithm(name).model.election == "implicit":
             continue  # it fails now and then by design
         cases = list[str]()
         for result in results:
-            if result.algorithm == name and result.entry and result.entry.failed:
+            entry = entries.get(result.name)
+            if result.algorithm == name and isinstance(entry, CountSample) and entry.failed:
                 case = result.name.removeprefix(label).strip()
-                cases.append(f"{case} ({format_fraction(result.entry.failed)})")
+                cases.append(f"{case} ({format_fraction(entry.failed)})")
         if cases:
             yield f"{label} {'; '.join(cases)}"
 
@@ -143,7 +144,8 @@ def list_gaps(
     for name, label in labels.items():
         left_out = defaultdict[str, list[str]](list)  # by reason
         for result in results:
-            reason = result.left_out or result.lapse
+            measured = result.measured
+            reason = measured.lapse if isinstance(measured, ExactMeasurement) else result.left_out
             if reason and result.algorithm == name:
                 left_out[reason].append(result.name.removeprefix(label).strip())
         for reason, names in left_out.items():
@@ -151,17 +153,6 @@ def list_gaps(
         cases = list(baseline_samples({name: label}, entries))
         for lines in list_unreached(name, cases):
             yield f"{lines}, which the first trials of no case reach"
-
-
-def collect_entries(results: Iterable[CaseResult]) -> dict[str, Entry]:
-    """Return what a baseline holds of these results: sampled means, worst cases and counts."""
-    entries = dict[str, Entry]()
-    for result in results:
-        if result.entry is not None:
-            entries[result.name] = result.entry
-        elif result.messages is not None and not (result.varies or result.sample or result.lapse):
-            entries[result.name] = result.worst or int(result.messages)
-    return entries
 
 
 def retained_entries(stored: Baseline, labels: Mapping[str, str]) -> dict[str, Entry]:

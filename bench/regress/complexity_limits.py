@@ -5,13 +5,14 @@ from collections.abc import Callable, Iterator, Mapping
 from statistics import fmean
 from typing import Any, NamedTuple
 
-import msgspec
+from msgspec.structs import replace
 
 from algorithms.formula import Formula, compile_formula
 from algorithms.model import Bounds, ascending
 from bench._support.stats import fit_line
 from bench.errors import BadInputError
-from bench.regress.exact_cases import CaseResult, count_by_kind, make_case_scenario
+from bench.regress.exact_cases import count_by_kind, make_case_scenario
+from bench.regress.measurements import ExactMeasurement
 from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.regress.oracle.theorem_check import claims_of, measure_graph
 from bench.trial.execution_record import StopReason
@@ -82,7 +83,7 @@ def parse_budget(text: str) -> Budget:
     return Budget(text, limits)
 
 
-def check_scaling(algorithm: str, budget: Budget | None = None) -> Iterator[CaseResult]:
+def check_scaling(algorithm: str, budget: Budget | None = None) -> Iterator[ExactMeasurement]:
     """Check each series against the declared complexity class, and against the budget."""
     claims = claims_of(find_algorithm(algorithm))
     for series in list_series(algorithm):
@@ -93,22 +94,20 @@ def check_scaling(algorithm: str, budget: Budget | None = None) -> Iterator[Case
         totals, stopped_size = measure_series(algorithm, series)
         if not totals:
             continue
-        results = list[CaseResult]()
+        checked = list[ExactMeasurement]()
         if declared is not None:
             graphs = {n: measure_graph(make_series_scenario(algorithm, series, n)) for n in totals}
-            results.append(check_class(series, totals, declared, graphs))
+            checked.append(check_class(series, totals, declared, graphs))
         if budget is not None:
-            results.append(check_budget(series, totals, budget))
-        for result in results:
-            if result.n == stopped_size:
-                mark_stopped(result)
-            yield result
+            checked.append(check_budget(series, totals, budget))
+        for measured in checked:
+            yield as_stopped(measured) if measured.n == stopped_size else measured
 
 
-def mark_stopped(result: CaseResult) -> None:
-    """Say that the count of a series is only a lower bound."""
-    result.is_stopped = True
-    result.wrong = [f"{wrong}; stopped before the election ended" for wrong in result.wrong]
+def as_stopped(measured: ExactMeasurement) -> ExactMeasurement:
+    """Return a copy which says that the count of a series is only a lower bound."""
+    wrong = [f"{it}; stopped before the election ended" for it in measured.wrong]
+    return replace(measured, is_stopped=True, wrong=wrong)
 
 
 def list_series(algorithm: str) -> list[Series]:
@@ -190,7 +189,7 @@ def make_series_scenario(algorithm: str, series: Series, n: int, rep: int = 0) -
             fields["ids"], starts = worst_case(n)
             fields["initiators"] = ",".join(map(str, starts))
     scenario = make_case_scenario(algorithm, n, rep, **fields)
-    return msgspec.structs.replace(scenario, limit=MAX_TRIAL_EVENTS)
+    return replace(scenario, limit=MAX_TRIAL_EVENTS)
 
 
 # -- judging -------------------------------------------------------------------------------------
@@ -198,7 +197,7 @@ def make_series_scenario(algorithm: str, series: Series, n: int, rep: int = 0) -
 
 def check_class(
     series: Series, totals: Totals, declared: Formula, graphs: Graphs | None = None
-) -> CaseResult:
+) -> ExactMeasurement:
     """Fail a series whose count grows clearly faster than its declared class.
 
     A class in m or D needs `graphs`.
@@ -212,14 +211,15 @@ def check_class(
     sizes = sorted(totals)[-FITTED_SIZES:]
     first, last = sizes[0], sizes[-1]
     name = f" within {declared.text} {series.name} n={last}"
-    result = CaseResult(name, round(fmean(totals[last]), 2), varies=True)
+    large = round(fmean(totals[last]), 2)
+    wrong = list[str]()
     if grows_faster({n: totals[n] for n in sizes}, order):
         small = fmean(totals[first])
         allowed = small * order(last) / order(first)
-        measured = f"{round(small, 2):,.15g} at n={first} and {result.messages:,.15g} at n={last}"
+        measured = f"{round(small, 2):,.15g} at n={first} and {large:,.15g} at n={last}"
         growth = f"messages grow faster than {declared.text}: {measured}"
-        result.wrong = [f"{growth}, not about {allowed:,.0f}, {series}"]
-    return result
+        wrong.append(f"{growth}, not about {allowed:,.0f}, {series}")
+    return ExactMeasurement(name=name, messages=large, wrong=wrong, varies=True)
 
 
 def grows_faster(totals: Totals, order: Callable[[int], float]) -> bool:
@@ -236,14 +236,19 @@ def grows_faster(totals: Totals, order: Callable[[int], float]) -> bool:
     return line.slope - MIN_EXCESS_Z_SCORE * line.slope_error > MAX_EXCESS_EXPONENT
 
 
-def check_budget(series: Series, totals: Totals, budget: Budget) -> CaseResult:
+def check_budget(series: Series, totals: Totals, budget: Budget) -> ExactMeasurement:
     """Fail a series at the smallest size at which one of its trials exceeds the budget."""
     exceeding = [n for n, counts in totals.items() if max(counts) > budget.limits[n]]
     n = min(exceeding, default=max(totals))
     sent = max(totals[n])
-    result = CaseResult(f" within budget {series.name} n={n}", sent, varies=True)
-    result.agreement = f"at most {budget.text}"
+    wrong = list[str]()
     if exceeding:
         allowed = f"--max-messages '{budget.text}' allows {math.floor(budget.limits[n]):,}"
-        result.wrong = [f"{sent:,} messages, {allowed}, {series}"]
-    return result
+        wrong.append(f"{sent:,} messages, {allowed}, {series}")
+    return ExactMeasurement(
+        name=f" within budget {series.name} n={n}",
+        messages=sent,
+        wrong=wrong,
+        varies=True,
+        agreement=f"at most {budget.text}",
+    )

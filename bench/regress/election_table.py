@@ -9,10 +9,13 @@ from bench._support.formula_finder import MIN_REGULAR_NODES, Spread, find_class,
 from bench._support.text_files import escape_controls
 from bench._support.text_tables import make_table
 from bench.regress.baseline import TABLE_MARK, Entry, algorithm_label, count_entry
-from bench.regress.exact_cases import CaseResult, WorstFound
+from bench.regress.case_result import CaseResult
+from bench.regress.exact_cases import WorstFound
 from bench.regress.exact_checks import COUNTED_PERIODS, HEARTBEATS_CASE
+from bench.regress.judge import judge_case
+from bench.regress.measurements import ExactMeasurement, Measurement, Trials
 from bench.regress.oracle.theorem_check import sends_only_heartbeats
-from bench.regress.sampled.cases import SAMPLED_DELTA
+from bench.regress.sampled.cases import SAMPLED_DELTA, parse_case_name
 from bench.regress.sampled.grid import SERIES_SIZES
 from bench.regress.sampled.mean_comparison import format_apart, format_fraction
 from bench.regress.sampled.payload import PAYLOAD
@@ -25,6 +28,7 @@ from bench.regress.sampled.samples import (
     sum_spreads,
 )
 from bench.regress.sampled.traffic import count_shown, count_shown_payload, split_both
+from bench.regress.sampled_gate import record_trials
 from bench.regress.worst_cases import WORST_FOUND
 from bench.trial.scenario import find_algorithm
 
@@ -61,7 +65,7 @@ def tabulate_elections(results: Sequence[CaseResult], algorithms: Iterable[str])
     rows = list[Row]()
     for name in algorithms:
         own = list(list_rows(name, results))
-        if not any(row.case.has_grown for row in own):
+        if not any(row.case.move.is_rise for row in own):
             own += list_worst_rise(name, results)  # or the table would hide why the gate fails
         rows += own
     if not rows:
@@ -93,19 +97,25 @@ def choose_columns(rows: Sequence[Row]) -> dict[str, Column]:
 
 def summarize_entries(algorithm: str, label: str, entries: Mapping[str, Entry]) -> dict[str, str]:
     """Return the lines of an algorithm in the table with which a baseline begins."""
-    cases = list[CaseResult]()
+    cases = list[Measurement]()
     for name, entry in entries.items():
-        if isinstance(entry, int | CountSample | WorstFound) and algorithm_label(name) == label:
-            sample = entry if isinstance(entry, CountSample) else None
-            cases.append(CaseResult(name, count_entry(entry), algorithm=algorithm, sample=sample))
-    rows = list_rows(algorithm, cases)
+        if algorithm_label(name) != label:
+            continue
+        if isinstance(entry, CountSample):
+            case = parse_case_name(algorithm, name.removeprefix(label))
+            cases.append(record_trials(label, Trials(case, entry)))
+        elif isinstance(entry, int | WorstFound):
+            cases.append(
+                ExactMeasurement(name=name, algorithm=algorithm, messages=count_entry(entry))
+            )
+    rows = list_rows(algorithm, [*map(judge_case, cases)])
     return {label + TABLE_MARK + row.election: format_line(row) for row in rows}
 
 
 def format_line(row: Row) -> str:
     """Format a row as in `168 messages, 336 payload bytes, 32 nodes`."""
     parts = [row.now if row.now == format_mean(NO_LEADER) else f"{row.now} messages"]
-    if sample := row.case.sample:
+    if sample := row.case.count.sample:
         parts.append(
             f"{format_mean(count_shown_payload(row.case.algorithm, sample))} payload bytes"
         )
@@ -143,7 +153,7 @@ def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row 
         return None
     shown = max(usual, key=lambda case: (case.n, count_both(case)[1] or 0))
     node_class = find_algorithm(algorithm)
-    is_mean = shown.sample is not None
+    is_mean = shown.count.sample is not None
     # A class would mislead for a few maxima, for a small grid, whose links grow faster than n, and
     # for the few small sizes that run with heartbeats
     has_class = is_mean and not node_class.model.is_on_graph and node_class.model.pulse is None
@@ -152,9 +162,9 @@ def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row 
         return row
     sampled = cases if has_class else []
     formula_before = fit(before, {it.n: it.sample_before for it in sampled})
-    formula_now = fit(now, {it.n: it.sample for it in sampled})
+    formula_now = fit(now, {it.n: it.count.sample for it in sampled})
     # The count of a stopped election is only a lower bound
-    if any(case.is_stopped for case in cases):
+    if any(case.count.is_stopped for case in cases):
         formula_now = ""
     return row._replace(formula_before=formula_before, formula_now=formula_now)
 
@@ -163,25 +173,25 @@ def make_case_row(case: CaseResult, election: str) -> Row:
     """Return the row of one case, with the measure that has got worse, or else its messages."""
     only_heartbeats = sends_only_heartbeats(find_algorithm(case.algorithm))
     before, now = format_both(case)
-    if case.sample and (only_heartbeats or case.measure in HEARTBEAT_MEASURES):
-        election += f", {name_window(case.sample)}"
-    if case.is_stopped:
+    if case.count.sample and (only_heartbeats or case.move.measure in HEARTBEAT_MEASURES):
+        election += f", {name_window(case.count.sample)}"
+    if case.count.is_stopped:
         now = f"stopped at {now}"
-    if case.remark and case.measure == Measure.MESSAGES and before not in ("", now):
-        now += f" ({case.remark})"
-    return Row(escape_controls(case.algorithm), election, case, case.measure, before, now)
+    if case.count.remark and case.move.measure == Measure.MESSAGES and before not in ("", now):
+        now += f" ({case.count.remark})"
+    return Row(escape_controls(case.algorithm), election, case, case.move.measure, before, now)
 
 
 def format_both(case: CaseResult) -> tuple[str, str]:
     """Format the measure of a case in the baseline and now; an empty string where it has none."""
-    if case.measure == Measure.MESSAGES:
+    if case.move.measure == Measure.MESSAGES:
         before, now = count_both(case)
     else:
         before = read_measure(case, case.sample_before)
-        now = read_measure(case, case.sample)
+        now = read_measure(case, case.count.sample)
     if before is None or now is None:
         return format_mean(before), format_mean(now)
-    if case.measure == Measure.FAILED:
+    if case.move.measure == Measure.FAILED:
         return format_apart(before, now, format_fraction, decimals=0)
     return format_apart(before, now, format_mean, decimals=1)
 
@@ -190,20 +200,20 @@ def read_measure(case: CaseResult, sample: CountSample | None) -> float | None:
     """Return the measure of a case in one of its samples, or None without one."""
     if sample is None:
         return None
-    if case.measure == Measure.FAILED:
+    if case.move.measure == Measure.FAILED:
         return sample.failed
     before = case.sample_before or sample
     _, parts = split_both(case.algorithm, before, sample)
-    if case.measure == Measure.HEARTBEATS:
+    if case.move.measure == Measure.HEARTBEATS:
         return sum_means(parts.heartbeats)
-    has_election = case.measure == Measure.PAYLOAD and PAYLOAD in parts.election.counts
+    has_election = case.move.measure == Measure.PAYLOAD and PAYLOAD in parts.election.counts
     part = parts.election if has_election else parts.heartbeats
     return part.counts.get(PAYLOAD, Mean()).mean
 
 
 def list_worst_rise(algorithm: str, results: Sequence[CaseResult]) -> list[Row]:
     """Return a row for the case that has got worse by the most messages, if any has."""
-    worse = [it for it in results if it.algorithm == algorithm and it.has_grown]
+    worse = [it for it in results if it.algorithm == algorithm and it.move.is_rise]
     own = [it for it in worse if it.has_declared_parameters]
     counted = [(it, *count_both(it)) for it in own or worse]
     if not counted:
@@ -214,12 +224,14 @@ def list_worst_rise(algorithm: str, results: Sequence[CaseResult]) -> list[Row]:
 
 def count_both(result: CaseResult) -> tuple[float | None, float | None]:
     """Return the messages of a case in the baseline, and now."""
-    if result.sample is not None:
-        now = count_election(result, result.sample)
+    if result.count.sample is not None:
+        now = count_election(result, result.count.sample)
         before = count_election(result, result.sample_before)
-        return before, result.messages if result.is_stopped else now
+        return before, result.count.now if result.count.is_stopped else now
     periods = COUNTED_PERIODS if f"{HEARTBEATS_CASE} n=" in result.name else 1
-    before, now = (None if it is None else it / periods for it in (result.before, result.messages))
+    before, now = (
+        None if it is None else it / periods for it in (result.count.before, result.count.now)
+    )
     return before, now
 
 

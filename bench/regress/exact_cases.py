@@ -3,10 +3,8 @@
 `exact_checks` runs them.
 """
 
-import re
 from collections import Counter
 from collections.abc import Iterator, Mapping
-from enum import StrEnum, auto
 from itertools import product
 from typing import Annotated, Any
 
@@ -22,9 +20,8 @@ from bench.regress.oracle.theorem_check import (
     max_messages,
     variants,
 )
-from bench.regress.sampled.cases import SampledCase, format_case_parameters
+from bench.regress.sampled.cases import format_case_parameters
 from bench.regress.sampled.mean_comparison import format_apart, format_percent_change
-from bench.regress.sampled.samples import CountSample, Measure
 from bench.trial.execution_record import Execution, classify
 from bench.trial.faults.parser import Fault
 from bench.trial.ids_initiators_seed import choose_ids
@@ -67,132 +64,11 @@ def increase_over_theorem(sent: Mapping[str, int], expected: Mapping[str, int]) 
     return Increase(kind, expected.get(kind, 0), sent[kind], "by the theorem")
 
 
-class Status(StrEnum):
-    """What became of a case. Each case has one, and only the first two fail the gate."""
-
-    BROKEN = auto()  # it violates a claim, a budget or a property
-    WORSE = auto()
-    INVALID = auto()  # the machine stalled in every attempt on real processes
-    ACCEPTED = auto()  # worse, or with a known failure, for a reason that the user gave
-    BETTER = auto()
-    UNCHANGED = auto()
-    NOT_COMPARED = "not compared"  # the baseline has it, but with counts that say nothing
-    NEW = auto()  # the baseline lacks it
-    GONE = auto()  # only the baseline has it
-    LEFT_OUT = "left out"  # `--update` does not store it, because too many elections fail
-    WITHIN_LIMITS = "within limits"  # no baseline holds it: only claims or a budget are checked
-
-
 class WorstFound(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The election of one size in which the search counted the most messages."""
 
     messages: Annotated[int, msgspec.Meta(ge=0)]
     election: Election
-
-
-class CaseResult(msgspec.Struct):
-    """The outcome of a case."""
-
-    name: str
-    # In simulation; the mean if there were several trials; None if the case no longer exists
-    messages: float | None
-    wrong: list[str] = []  # deviations from the theorem
-    before: float | None = None  # messages in the baseline; None if the case is new
-    proven: bool = True  # whether a theorem fixes the count, and not only the baseline
-    algorithm: str = ""  # as the user gave it; the case name holds only the label
-    # Whether the count depends on the schedule or on random draws; then only means are compared
-    varies: bool = False
-    worse: list[str] = []  # means that are higher than in the baseline
-    better: list[str] = []  # means that are lower
-    slower: str | None = None  # how its downtime has grown, which fails nothing
-    when: str = ""  # description of the case
-    # The mean of `messages` in the baseline, if the count varies; for display only
-    mean_before: float | None = None
-    # Counts by type that real processes must reproduce, if no theorem gives them
-    counts: Counter[str] = msgspec.field(default_factory=Counter)
-    increase: Increase | None = None
-    agreement: str | None = None  # what a passing count agrees with, if not theorem or baseline
-    because: str | None = None  # the reason with which `--update` accepts a higher count
-    invalid: str | None = None  # why real processes could not confirm it
-    worst: WorstFound | None = None  # its entry in the baseline, if it is a worst case
-    rerun: str | None = None  # the `run` command that repeats its election
-    is_recordable: bool = False  # whether `--because` may accept what is `wrong`
-    lapse: str | None = None  # why an exact case has no count, which is wrong if it had one
-    # If it is sampled: the case as today's code has it, its trials now and in the baseline, and
-    # what `--update` stores or why not
-    case: SampledCase | None = None
-    sample: CountSample | None = None
-    sample_before: CountSample | None = None
-    entry: CountSample | None = None
-    left_out: str | None = None
-    defects: set[str] = set()  # that its trials had, whether or not they are recorded
-    together: str | None = None  # how a group of cases has moved with it
-    has_improved: bool = False  # by itself, or as one of such a group
-    measure: Measure = Measure.MESSAGES  # that has risen, if the case is worse
-    remark: str | None = None  # why a difference in `messages` decides nothing
-    is_stopped: bool = False  # by a limit or an exception, so that `messages` is incomplete
-    saves_heartbeats: bool = False  # which under a fault is not better, but outdates the baseline
-    has_declared_parameters: bool = True  # False if the gate has made up a value
-    is_noise: bool = False  # whether a worst case differs from `before` only by chance
-    counts_heartbeats: bool = False  # whether its sampled `messages` are heartbeats
-    not_compared: str | None = None  # why not, such as a correction of the suite
-
-    @property
-    def n(self) -> int:
-        """Return the number of nodes, or 0 if the name has none."""
-        found = re.search(r" n=(\d+)$", self.name)
-        return int(found[1]) if found else 0
-
-    @property
-    def rise(self) -> float:
-        """Return how many more messages an exact or worst case sends, unless that is noise."""
-        if self.before is None or self.messages is None or self.is_noise:
-            return 0
-        return self.messages - self.before
-
-    @property
-    def has_grown(self) -> bool:
-        return bool(self.worse) or self.rise > 0
-
-    @property
-    def status(self) -> Status:
-        if self.because:
-            return Status.ACCEPTED
-        if self.wrong:
-            return Status.BROKEN
-        if self.has_grown:
-            return Status.WORSE
-        if self.invalid:
-            return Status.INVALID
-        if self.left_out:
-            return Status.LEFT_OUT
-        if self.messages is None:
-            return Status.GONE
-        if self.better or (self.rise < 0 and not self.remark):
-            return Status.BETTER
-        if self.not_compared:
-            return Status.NOT_COMPARED
-        if self.before is not None or self.mean_before is not None:
-            return Status.UNCHANGED
-        return Status.WITHIN_LIMITS if self.varies else Status.NEW
-
-    @property
-    def fails(self) -> bool:
-        return self.status in (Status.BROKEN, Status.WORSE)
-
-    @property
-    def changes(self) -> list[str]:
-        """Describe how its counts rose above the baseline's, or else how they fell."""
-        before = self.mean_before if self.varies else self.before
-        if self.is_stopped and before is not None:
-            sent = f"{self.messages:,} messages"
-            if self.remark:
-                sent += f" ({self.remark})"
-            return [f"stopped after {sent}, {before:,.15g} in the baseline"]
-        if self.before is None or not self.rise:
-            return self.worse or self.better
-        share = format_percent_change(self.before, self.before + self.rise)
-        return [f"{self.before} -> {self.messages}{share}"]
 
 
 def make_case_scenario(algorithm: str, n: int, rep: int = 0, **given: Any) -> Scenario:

@@ -12,7 +12,7 @@ from itertools import product
 from statistics import fmean, stdev
 from typing import Any
 
-import msgspec
+from msgspec.structs import replace
 
 from algorithms import ALGORITHMS
 from algorithms.model import Bounds
@@ -20,13 +20,14 @@ from algorithms.parameter import declared_properties
 from bench.regress.exact_cases import (
     CASE_SIZES,
     SEED,
-    CaseResult,
     count_by_kind,
     increase_over_theorem,
     make_case_scenario,
     make_cases,
 )
+from bench.regress.measurements import ExactMeasurement
 from bench.regress.oracle.checked_simulation import RUNAWAY_EVENTS, CheckedSimulator, replay_command
+from bench.regress.oracle.lease_trials import find_split_brain
 from bench.regress.oracle.property_values import Pattern, draw_properties
 from bench.regress.oracle.theorem_check import (
     arrangement_of,
@@ -38,7 +39,7 @@ from bench.regress.oracle.theorem_check import (
     sends_only_heartbeats,
     variants,
 )
-from bench.regress.sampled.cases import format_case_parameters
+from bench.regress.sampled.cases import SampledCase, format_case_parameters
 from bench.regress.sampled.mean_comparison import format_apart
 from bench.regress.sampled.new_samples import MAX_ENDLESS_TRIALS
 from bench.trial.execution_record import COMPLETE, Execution, StopReason, TrialVerdict
@@ -53,6 +54,7 @@ MAX_MEAN_Z_SCORE = 5
 BOUND_TRIALS = 20
 BOUND_SIZES = (5, 12)  # nodes, for heartbeats and bounds
 FORMULA_SIZES = (4, 6, 7)  # more nodes, so that a formula for the heartbeats can be found
+LEASE_SIZES = (3, 7)  # among more nodes, the first successor stands sooner
 SETTLING_PERIODS = 100.53  # no round number, at which rounding would decide if a message counts
 COUNTED_PERIODS = 10
 ENDLESS = "do not terminate"
@@ -82,8 +84,8 @@ CASE_DESCRIPTIONS = {  # by the word in the case name
 }
 
 
-def check_cases(algorithm: str) -> Iterator[tuple[CaseResult, Scenario | None]]:
-    """Yield the result of each case, with its scenario if real processes must run it too."""
+def check_cases(algorithm: str) -> Iterator[tuple[ExactMeasurement, Scenario | None]]:
+    """Yield the measurement of each case, with its scenario if real processes must run it too."""
     has_election = not sends_only_heartbeats(find_algorithm(algorithm))
     if has_election:
         for name, scenario in make_cases(algorithm):
@@ -95,20 +97,20 @@ def check_cases(algorithm: str) -> Iterator[tuple[CaseResult, Scenario | None]]:
     if has_election:
         checks.append(check_mean)
     for check in checks:
-        for result in check(algorithm):
-            yield result, None
+        for measured in check(algorithm):
+            yield measured, None
 
 
-def check_case(name: str, scenario: Scenario) -> CaseResult:
+def check_case(name: str, scenario: Scenario) -> ExactMeasurement:
     """Run a case and compare it with the theorem."""
     claims = claims_of(scenario.node_class)
     checked = check_trial(CheckedSimulator(), scenario)
     has_range = bool(claims.ranges(arrangement_of(scenario)))
     kind = next(word for word in CASE_DESCRIPTIONS if word in name.split())
-    return CaseResult(
-        name,
-        checked.row.messages,
-        checked.wrong,
+    return ExactMeasurement(
+        name=name,
+        messages=checked.row.messages,
+        wrong=checked.wrong,
         varies=has_range or claims.drawn is not None,
         when=f"an election of {scenario.n} nodes in which {CASE_DESCRIPTIONS[kind]}",
         increase=increase_over_theorem(checked.sent, checked.expected),
@@ -116,13 +118,13 @@ def check_case(name: str, scenario: Scenario) -> CaseResult:
     )
 
 
-def check_recovery(algorithm: str) -> Iterator[tuple[CaseResult, Scenario | None]]:
+def check_recovery(algorithm: str) -> Iterator[tuple[ExactMeasurement, Scenario | None]]:
     """Count the messages when the leader crashes and recovers."""
     scenario = make_case_scenario(algorithm, 4, faults=(RECOVERY_FAULT,), delta=RECOVERY_DELTA)
     return check_parity(" return", scenario, "the leader crashes and comes back")
 
 
-def check_detection(algorithm: str) -> Iterator[tuple[CaseResult, Scenario | None]]:
+def check_detection(algorithm: str) -> Iterator[tuple[ExactMeasurement, Scenario | None]]:
     """Count the messages when heartbeats detect a crash of the leader.
 
     This checks the engines rather than the algorithm, so it is left out for users' algorithms.
@@ -136,7 +138,7 @@ def check_detection(algorithm: str) -> Iterator[tuple[CaseResult, Scenario | Non
 
 def check_parity(
     name: str, scenario: Scenario, what: str
-) -> Iterator[tuple[CaseResult, Scenario | None]]:
+) -> Iterator[tuple[ExactMeasurement, Scenario | None]]:
     """Yield a case in which real processes must send as many messages as simulated nodes.
 
     It has a `lapse` if the count depends on the schedule, or if no leader is elected.
@@ -146,28 +148,26 @@ def check_parity(
         return
     n = scenario.n
     when = f"an election of {n} nodes in which {what}"
-    result = CaseResult(f"{name} n={n}", None, proven=False, when=when)
+    measured = ExactMeasurement(name=f"{name} n={n}", messages=None, proven=False, when=when)
     seen = list[Counter[str]]()
     for rep in range(PARITY_SEEDS):
         seed = trial_seed(SEED, n, rep)
-        other = msgspec.structs.replace(scenario, seed=seed, limit=RUNAWAY_EVENTS)
+        other = replace(scenario, seed=seed, limit=RUNAWAY_EVENTS)
         execution = CheckedSimulator().run(other)
         if failure := describe_failure(execution, other):
-            result.lapse = f"some elections {failure}"
-            result.rerun = replay_command(other, "simulate")
-            yield result, other
+            rerun = replay_command(other, "simulate")
+            yield replace(measured, lapse=f"some elections {failure}", rerun=rerun), other
             return
         seen.append(count_by_kind(execution))
-    totals = [counts.total() for counts in seen]
-    result.messages = max(totals)
-    if any(counts != seen[0] for counts in seen):
-        result.lapse = f"its count now depends on the schedule, with up to {max(totals)} messages"
+    most = max(counts.total() for counts in seen)
+    if all(counts == seen[0] for counts in seen):
+        yield replace(measured, messages=most, counts=seen[0]), scenario
     else:
-        result.counts = seen[0]
-    yield result, scenario
+        lapse = f"its count now depends on the schedule, with up to {most} messages"
+        yield replace(measured, messages=most, lapse=lapse), scenario
 
 
-def check_heartbeats(algorithm: str) -> Iterator[CaseResult]:
+def check_heartbeats(algorithm: str) -> Iterator[ExactMeasurement]:
     """Compare the heartbeats per period with the theorem."""
     node_class = find_algorithm(algorithm)
     pulse = node_class.model.pulse
@@ -181,14 +181,15 @@ def check_heartbeats(algorithm: str) -> Iterator[CaseResult]:
         before = count_heartbeats(scenario, SETTLING_PERIODS)
         found = count_heartbeats(scenario, SETTLING_PERIODS + COUNTED_PERIODS) - before
         name = f"{format_case_parameters(parameters)}{HEARTBEATS_CASE} n={n}"
-        result = CaseResult(name, found, proven=pulse.claims_messages)
+        measured = ExactMeasurement(name=name, messages=found, proven=pulse.claims_messages)
         expected = COUNTED_PERIODS * pulse.messages(arrangement_of(scenario))
         if pulse.claims_messages and found != expected:
-            result.wrong = [f"{found} in ten periods, {expected} by the theorem"]
-        elif not found:
-            result.messages = None
-            result.lapse = f"no heartbeats flow after {SETTLING_PERIODS:.0f} periods"
-        yield result
+            yield replace(measured, wrong=[f"{found} in ten periods, {expected} by the theorem"])
+        elif found:
+            yield measured
+        else:
+            lapse = f"no heartbeats flow after {SETTLING_PERIODS:.0f} periods"
+            yield replace(measured, messages=None, lapse=lapse)
         if not found:
             return  # no leader became stable within the limits, and more sizes would take as long
 
@@ -197,11 +198,11 @@ def count_heartbeats(scenario: Scenario, periods: float) -> int:
     """Count all messages of a trial that lasts for `periods` heartbeat periods."""
     assert scenario.own_heartbeat is not None
     rest = parse_joined(f"none:for={periods * scenario.own_heartbeat.period * 1e6:.0f}us")
-    lasting = msgspec.structs.replace(scenario, faults=rest, limit=10 * RUNAWAY_EVENTS)
+    lasting = replace(scenario, faults=rest, limit=10 * RUNAWAY_EVENTS)
     return sum(CheckedSimulator().run(lasting).sent.values())
 
 
-def check_mean(algorithm: str) -> Iterator[CaseResult]:
+def check_mean(algorithm: str) -> Iterator[ExactMeasurement]:
     """Compare the mean over random ids and draws with the declared mean.
 
     The declared mean holds as long as two hops always take longer than one.
@@ -216,11 +217,13 @@ def check_mean(algorithm: str) -> Iterator[CaseResult]:
     for rep in range(MEAN_TRIALS):
         scenario = make_case_scenario(algorithm, MEAN_SIZE, rep, latency="uniform:500us:1ms")
         limit = max(scenario.limit, RUNAWAY_EVENTS)
-        execution = CheckedSimulator().run(msgspec.structs.replace(scenario, limit=limit))
+        execution = CheckedSimulator().run(replace(scenario, limit=limit))
         total = count_by_kind(execution).total()
         if execution.stop not in COMPLETE:
             wrong = f"stopped after {total} messages, {expected:.0f} on average by the theorem"
-            yield CaseResult(name, total, [wrong], varies=True, is_stopped=True)
+            yield ExactMeasurement(
+                name=name, messages=total, wrong=[wrong], varies=True, is_stopped=True
+            )
             return
         totals.append(total)
 
@@ -230,13 +233,28 @@ def check_mean(algorithm: str) -> Iterator[CaseResult]:
     if abs(mean - expected) > MAX_MEAN_Z_SCORE * error:
         claimed, measured = format_apart(expected, mean)
         wrongs.append(f"{measured} over {MEAN_TRIALS} trials, {claimed} by the theorem")
-    yield CaseResult(name, round(mean, 2), wrongs, varies=True)
+    yield ExactMeasurement(name=name, messages=round(mean, 2), wrong=wrongs, varies=True)
+
+
+def check_lease(algorithm: str) -> Iterator[ExactMeasurement]:
+    """Yield a broken case if a lease has two holders in one of its worst cases."""
+    for n in find_algorithm(algorithm).model.possible_sizes(LEASE_SIZES):
+        if found := find_split_brain(SampledCase(algorithm, n, "none").scenario(0)):
+            yield ExactMeasurement(
+                name=f" lease n={n}",
+                messages=None,
+                wrong=["split brain: two leaders at the same time, which its model rules out"],
+                proven=False,
+                when=f"an election of {n} nodes in which {found.when}",
+                rerun=replay_command(found.scenario, "simulate"),
+            )
+            return
 
 
 # -- bounds --------------------------------------------------------------------------------------
 
 
-def check_bounds(algorithm: str) -> Iterator[CaseResult]:
+def check_bounds(algorithm: str) -> Iterator[ExactMeasurement]:
     """Check that fault-free elections elect a leader and stay within the bounds."""
     node_class = find_algorithm(algorithm)
     model = node_class.model
@@ -248,7 +266,7 @@ def check_bounds(algorithm: str) -> Iterator[CaseResult]:
 
 def check_elections(
     algorithm: str, n: int, starts: str, pattern: Pattern = Pattern.DISTINCT
-) -> CaseResult:
+) -> ExactMeasurement:
     """Run fault-free elections of `n` nodes, started by all nodes or by one."""
     node_class = find_algorithm(algorithm)
     is_implicit = node_class.model.election == "implicit"
@@ -261,7 +279,7 @@ def check_elections(
         scenario = make_case_scenario(algorithm, n, rep, initiators=starts)
         properties = draw_properties(node_class, scenario.ids, scenario.seed, pattern)
         limit = max(scenario.limit, RUNAWAY_EVENTS)
-        scenario = msgspec.structs.replace(scenario, limit=limit, properties=properties)
+        scenario = replace(scenario, limit=limit, properties=properties)
         execution = CheckedSimulator().run(scenario)
         totals.append(count_by_kind(execution).total())
         if failure := describe_failure(execution, scenario):
@@ -290,11 +308,14 @@ def check_elections(
     bounds = Bounds(bounds.best.on_graph(*graph), worst=bounds.worst.on_graph(*graph))
     wrong += compare_with_bounds(bounds, n, totals, is_own_bound and elected == BOUND_TRIALS)
     varied = "" if pattern == Pattern.DISTINCT else f" with properties={pattern}"
-    result = CaseResult(f" within bounds {starts}{varied} n={n}", max(totals), wrong, varies=True)
-    result.is_stopped = is_stopped
-    if bounds.worst.limit is None:
-        result.agreement = "no limit is declared"
-    return result
+    return ExactMeasurement(
+        name=f" within bounds {starts}{varied} n={n}",
+        messages=max(totals),
+        wrong=wrong,
+        varies=True,
+        is_stopped=is_stopped,
+        agreement="no limit is declared" if bounds.worst.limit is None else None,
+    )
 
 
 def describe_failure(execution: Execution, scenario: Scenario) -> str | None:

@@ -5,17 +5,30 @@ from functools import partial
 from itertools import chain
 from typing import Any
 
+from msgspec.structs import replace
+
 from algorithms import ALGORITHMS
 from bench._support.host.platforms import HAS_FORK
 from bench._support.host.worker_pool import map_in_order
 from bench._support.progress_clock import count_progress
-from bench.regress.baseline import Entry, algorithm_label, identity_of
+from bench.regress.baseline import (
+    Baseline,
+    Entry,
+    Identity,
+    algorithm_label,
+    count_entry,
+    identity_of,
+)
+from bench.regress.case_result import CaseResult
 from bench.regress.complexity_limits import Budget, check_scaling
-from bench.regress.exact_cases import CaseResult, WorstFound
-from bench.regress.exact_checks import check_cases
-from bench.regress.sampled_checks import check_lease, withhold_praise
+from bench.regress.exact_cases import WorstFound
+from bench.regress.exact_checks import HEARTBEATS_CASE, check_cases, check_lease
+from bench.regress.judge import judge_case, withhold_praise
+from bench.regress.measurements import ExactMeasurement, GoneCase, WorstMeasurement
+from bench.regress.sampled.samples import CountSample
+from bench.regress.sampled.traffic import count_shown
 from bench.regress.sampled_gate import SampledGate, SampleJob
-from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
+from bench.regress.worst_cases import WORST_FOUND, WorstCaseJob, check_worst_cases
 from bench.trial.corrections import StoredTrial, list_corrections
 from bench.trial.scenario import Scenario, find_algorithm
 
@@ -103,9 +116,9 @@ def run_job(job: str | WorstCaseJob | SampleJob, budget: Budget | None = None) -
     """Check the exact or the worst cases of an algorithm, or run the trials of a sampled case."""
     if isinstance(job, str):
         simulated = [*check_scaling(job, budget), *check_lease(job)]
-        return [*check_cases(job), *((result, None) for result in simulated)]
+        return [*check_cases(job), *((measured, None) for measured in simulated)]
     if isinstance(job, WorstCaseJob):
-        return [(result, None) for result in check_worst_cases(job, budget)]
+        return [(measured, None) for measured in check_worst_cases(job, budget)]
     return job.run()
 
 
@@ -113,39 +126,34 @@ def run_job(job: str | WorstCaseJob | SampleJob, budget: Budget | None = None) -
 
 
 def compare_cases(
-    checked: Iterable[tuple[CaseResult, Scenario | None]],
+    checked: Iterable[tuple[ExactMeasurement | WorstMeasurement, Scenario | None]],
     name: str,
     label: str,
     known: Mapping[str, Entry],
 ) -> Iterator[tuple[CaseResult, Scenario | None]]:
-    """Compare exact cases with the baseline. One without a count is no case, unless it had one."""
-    for result, scenario in checked:
-        compare_case(result, name, label, known)
-        if result.wrong or not result.lapse:
+    """Judge exact and worst cases. One without a count is no case, unless it had one."""
+    for measured, scenario in checked:
+        result = compare_case(measured, name, label, known)
+        has_lapsed = isinstance(measured, ExactMeasurement) and measured.lapse
+        if result.violation or not has_lapsed:
             yield result, scenario
 
 
 def compare_case(
-    result: CaseResult,
+    measured: ExactMeasurement | WorstMeasurement,
     name: str,
     label: str,
     known: Mapping[str, Entry],
 ) -> CaseResult:
-    """Add the label and the baseline's count to the result of an exact case."""
-    result.name = label + result.name
-    result.algorithm = name
-    before = known.get(result.name)
-    if not isinstance(before, int) or result.varies:
-        return result
-    if needs_old_setting(name, result.name, identity_of(known, label).schema):
-        result.not_compared = "a graph no longer gets new links around a node that is down"
-        return result
-    result.before = before
-    # A count that now varies is no defect if it never exceeds the old one
-    if result.lapse and (result.messages is None or result.messages > before):
-        result.wrong = [result.lapse]
-        result.is_recordable = True
-    return result
+    """Judge a case under the label of its algorithm; an exact one with the baseline's count."""
+    measured = replace(measured, name=label + measured.name, algorithm=name)
+    before = known.get(measured.name)
+    if isinstance(measured, WorstMeasurement) or measured.varies or not isinstance(before, int):
+        return judge_case(measured)
+    if needs_old_setting(name, measured.name, identity_of(known, label).schema):
+        correction = "a graph no longer gets new links around a node that is down"
+        return judge_case(replace(measured, correction=correction))
+    return judge_case(replace(measured, before=before))
 
 
 def needs_old_setting(algorithm: str, case: str, schema: int) -> bool:
@@ -164,3 +172,40 @@ def stored_worst_cases(label: str, known: Mapping[str, Entry]) -> dict[str, Wors
         for case, entry in known.items()
         if isinstance(entry, WorstFound) and algorithm_label(case) == label
     }
+
+
+# -- cases that only the baseline has ------------------------------------------------------------
+
+
+def find_missing_cases(
+    stored: Baseline,
+    labels: Mapping[str, str],
+    results: Sequence[CaseResult],
+) -> list[CaseResult]:
+    """Return a result for each baseline case that did not run."""
+    ran = {result.name for result in results}
+    # Earlier versions had cases that this version replaced
+    old = stored.totals_only
+    names = {label: name for name, label in labels.items() if label not in old}
+    # A series ends with its first case that is broken. The rest still exist
+    cut_short = {(it.algorithm, name_series(it.name)) for it in results if it.wrong}
+    gone = list[CaseResult]()
+    for case, entry in stored.entries.items():
+        if case in ran or isinstance(entry, str | Identity):
+            continue
+        name = names.get(algorithm_label(case))
+        if name_series(case) and (name, name_series(case)) in cut_short:
+            continue
+        if name is not None:
+            count: float = count_entry(entry)
+            if isinstance(entry, CountSample):
+                count = count_shown(name, entry)
+            gone.append(judge_case(GoneCase(name=case, algorithm=name, before=count)))
+    return gone
+
+
+def name_series(case: str) -> str | None:
+    """Return the series of a case, if that is one whose sizes depend on each other."""
+    if " under " in case:
+        return None
+    return next((it for it in (WORST_FOUND, HEARTBEATS_CASE) if f"{it} " in case), None)

@@ -9,7 +9,8 @@ import msgspec
 from bench._support.formula_finder import MIN_SIZES, Spread, describe_counts
 from bench._support.stats import fit_line, student_t_critical
 from bench._support.text_tables import console, make_table
-from bench.regress.exact_cases import CaseResult
+from bench.regress.case_result import CaseResult
+from bench.regress.measurements import ExactMeasurement
 from bench.regress.oracle.theorem_check import claims_of
 from bench.trial.scenario import find_algorithm
 
@@ -35,8 +36,8 @@ def group_series(results: Iterable[CaseResult]) -> dict[str, Series]:
     series = defaultdict[str, Series](dict)
     for result in results:
         name, _, _ = result.name.partition(" n=")
-        is_single = result.when and " under " not in name
-        has_count = result.messages is not None and not result.is_stopped
+        is_single = result.measured.when and " under " not in name
+        has_count = result.count.now is not None and not result.count.is_stopped
         if has_count and result.n >= MIN_FIT_NODES and is_single:
             dead = 1 if name.endswith(ONE_DEAD) else 0
             series[name][result.n - dead] = result
@@ -46,11 +47,13 @@ def group_series(results: Iterable[CaseResult]) -> dict[str, Series]:
 def fit_growth(results: Sequence[CaseResult]) -> list[Growth]:
     """Describe every series of at least three sizes."""
     growths = []
-    for name, series in group_series(result for result in results if result.messages).items():
+    for name, series in group_series(result for result in results if result.count.now).items():
         cases = list(series.values())
-        points = [(math.log(case.n), math.log(case.messages or 1)) for case in cases]
+        points = [(math.log(case.n), math.log(case.count.now or 1)) for case in cases]
         growth = fit_series(name, cases[0].algorithm, points)
-        varies = any(case.varies for case in cases)
+        varies = any(
+            isinstance(it.measured, ExactMeasurement) and it.measured.varies for it in cases
+        )
         spreads = dict.fromkeys(series, Spread(0.0, trials=1)) if varies else None
         growth.description = describe_counts(counts_now(series), spreads)
         growths.append(growth)
@@ -58,7 +61,7 @@ def fit_growth(results: Sequence[CaseResult]) -> list[Growth]:
 
 
 def counts_now(series: Series) -> dict[int, float]:
-    return {live: case.messages or 0 for live, case in series.items()}
+    return {live: case.count.now or 0 for live, case in series.items()}
 
 
 def fit_series(name: str, algorithm: str, points: Sequence[Point]) -> Growth:

@@ -8,7 +8,7 @@ import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TextIO
+from typing import NamedTuple, TextIO
 
 import click
 
@@ -19,17 +19,15 @@ from bench.errors import BadInputError
 from bench.regress.baseline import (
     BASELINE,
     Baseline,
-    Identity,
     algorithm_label,
-    count_entry,
     read_baseline,
 )
-from bench.regress.baseline_identity import match_algorithms
-from bench.regress.baseline_update import accept_growth, can_update, update_baseline
+from bench.regress.baseline_identity import Matched, match_algorithms
+from bench.regress.baseline_update import can_update, update_baseline
+from bench.regress.case_result import CaseResult
 from bench.regress.complexity_limits import Budget, list_unchecked_classes, parse_budget
-from bench.regress.exact_cases import CaseResult
-from bench.regress.exact_checks import HEARTBEATS_CASE
-from bench.regress.gate import run_gate, stored_worst_cases
+from bench.regress.gate import find_missing_cases, run_gate, stored_worst_cases
+from bench.regress.judge import accept_failures
 from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.output import (
     FAILING,
@@ -48,17 +46,25 @@ from bench.regress.output import (
     write_gate_summary,
     write_smaller_is_better,
 )
-from bench.regress.renewal import renew_entries
-from bench.regress.sampled.samples import CountSample
-from bench.regress.sampled.traffic import count_shown
+from bench.regress.renewal import Renewal, renew_entries
 from bench.regress.show_side_by_side import format_side_by_side
 from bench.regress.verdict_output import conclude, note_missing_parity
-from bench.regress.worst_cases import WORST_FOUND
 from bench.runs.engine_registry import load_algorithms
 from bench.runs.parse_options import read_algorithms
 from bench.trial.scenario import find_algorithm
 
 Writer = Callable[[Path, Sequence[CaseResult]], None]
+
+
+class Options(NamedTuple):
+    """The options that decide which cases run, and what becomes of the baseline."""
+
+    names: tuple[str, ...]  # of the algorithms
+    path: Path  # of the baseline
+    budget: Budget | None
+    update: bool
+    because: str | None
+    exit_first: bool
 
 
 # One argument for each option of the command
@@ -89,32 +95,17 @@ def run_and_judge(  # noqa: PLR0913
     budget = None if max_messages is None else parse_budget(max_messages)
     files = choose_files(junit, bench_json, markdown, path)
     check_baseline_path(path, bool(baseline), update)
-    if update and exit_first:
-        raise BadInputError("--update: the baseline needs every case; leave out --exitfirst")
-    if because is not None and not update:
-        raise BadInputError("--because: this explains what --update writes; give both")
-    stored, labels, notes = match_algorithms(read_stored(path), path, names, update)
-    stored.check_no_conflict(path, labels, update)
-    if not update:
-        check_baseline(path, stored, labels, must_fit=bool(baseline) or in_ci())
+    options = Options(names, path, budget, update, because, exit_first)
+    check_combination(options)
+    matched = load_baseline(options, must_fit=bool(baseline) or in_ci())
 
-    running = run_gate(labels, stored.entries, budget, update)
-    results = collect_results(running if because else print_first_failures(running), exit_first)
-    if not (exit_first and results[-1].fails):
-        results += find_missing_cases(stored, labels, results)
-    if update and can_update(results, because):
-        renew_entries(labels, stored.entries, results, renews_all=bool(because))
-    accept_growth(results, because)
+    renewal = judge_algorithms(options, matched)
+    results = renewal.results
     # Before any output, because its reader may be gone
     write_gate_files(files, results)
     show_outcome(results, () if quiet else names, verbose)
-    print_notes(notes, names, budget)
-    if update:
-        verdict = update_baseline(path, stored, labels, results, because)
-    else:
-        verdict = print_summary(path, stored, labels, results)
-    if any(name in ALGORITHMS for name in names):
-        verdict = note_missing_parity(verdict)
+    print_notes(matched.notes, names, budget)
+    verdict = finish_gate(options, matched, renewal)
     return conclude(verdict, as_json, cases=[*map(case_as_json, results)])
 
 
@@ -124,6 +115,14 @@ def run_and_judge(  # noqa: PLR0913
 def read_names(algorithms: str | None) -> tuple[str, ...]:
     """Load the algorithms to check, and return their names."""
     return tuple(load_algorithms(read_algorithms(algorithms or "all")))
+
+
+def check_combination(options: Options) -> None:
+    """Reject options that contradict each other."""
+    if options.update and options.exit_first:
+        raise BadInputError("--update: the baseline needs every case; leave out --exitfirst")
+    if options.because is not None and not options.update:
+        raise BadInputError("--because: this explains what --update writes; give both")
 
 
 def choose_files(
@@ -164,6 +163,16 @@ def check_baseline_path(path: Path, is_given: bool, update: bool) -> None:
     check_writable("baseline", path)
 
 
+def load_baseline(options: Options, must_fit: bool) -> Matched:
+    """Read the baseline, and find the entries of each algorithm; `must_fit` demands them."""
+    path = options.path
+    matched = match_algorithms(read_stored(path), path, options.names, options.update)
+    matched.baseline.check_no_conflict(path, matched.labels, options.update)
+    if not options.update:
+        check_baseline(path, matched.baseline, matched.labels, must_fit)
+    return matched
+
+
 def read_stored(path: Path) -> Baseline:
     """Read the baseline, or return an empty one if the file does not exist."""
     if not path.exists():
@@ -192,6 +201,33 @@ def check_baseline(path: Path, stored: Baseline, labels: Mapping[str, str], must
 # -- running and judging -------------------------------------------------------------------------
 
 
+def judge_algorithms(options: Options, matched: Matched) -> Renewal:
+    """Return the verdict on each case, and the entries that `--update` may write."""
+    stored, labels = matched.baseline, matched.labels
+    running = run_gate(labels, stored.entries, options.budget, options.update)
+    if not options.because:
+        running = print_first_failures(running)
+    results = collect_results(running, options.exit_first)
+    if not (options.exit_first and results[-1].fails):
+        results += find_missing_cases(stored, labels, results)
+    if not (options.update and can_update(results, options.because)):
+        return Renewal(results, {})
+    results, entries = renew_entries(labels, stored.entries, results, bool(options.because))
+    return Renewal(accept_failures(results, options.because), entries)
+
+
+def finish_gate(options: Options, matched: Matched, renewal: Renewal) -> Verdict:
+    """Rewrite the baseline or print how the results compare with it, and return the verdict."""
+    stored, labels = matched.baseline, matched.labels
+    if options.update:
+        verdict = update_baseline(options.path, stored, labels, renewal, options.because)
+    else:
+        verdict = print_summary(options.path, stored, labels, renewal.results)
+    if any(name in ALGORITHMS for name in options.names):
+        return note_missing_parity(verdict)
+    return verdict
+
+
 def print_first_failures(running: Iterable[CaseResult]) -> Iterator[CaseResult]:
     """Yield the results, and print the first failure of each algorithm at once, as progress."""
     failed = set[str]()
@@ -210,40 +246,6 @@ def collect_results(running: Iterable[CaseResult], exit_first: bool) -> list[Cas
         if exit_first and result.fails:
             break
     return results
-
-
-def find_missing_cases(
-    stored: Baseline,
-    labels: Mapping[str, str],
-    results: Sequence[CaseResult],
-) -> list[CaseResult]:
-    """Return a result for each baseline case that did not run."""
-    ran = {result.name for result in results}
-    # Earlier versions had cases that this version replaced
-    old = stored.totals_only
-    names = {label: name for name, label in labels.items() if label not in old}
-    # A series ends with its first case that is broken. The rest still exist
-    cut_short = {(it.algorithm, name_series(it.name)) for it in results if it.wrong}
-    gone = list[CaseResult]()
-    for case, entry in stored.entries.items():
-        if case in ran or isinstance(entry, str | Identity):
-            continue
-        name = names.get(algorithm_label(case))
-        if name_series(case) and (name, name_series(case)) in cut_short:
-            continue
-        if name is not None:
-            count: float = count_entry(entry)
-            if isinstance(entry, CountSample):
-                count = count_shown(name, entry)
-            gone.append(CaseResult(case, None, before=count, algorithm=name))
-    return gone
-
-
-def name_series(case: str) -> str | None:
-    """Return the series of a case, if that is one whose sizes depend on each other."""
-    if " under " in case:
-        return None
-    return next((it for it in (WORST_FOUND, HEARTBEATS_CASE) if f"{it} " in case), None)
 
 
 def print_notes(notes: Sequence[str], names: Sequence[str], budget: Budget | None) -> None:

@@ -15,13 +15,15 @@ from bench._support.text_files import escape_controls
 from bench._support.text_tables import as_markdown, make_table, print_table
 from bench._support.verdict import Decision
 from bench.regress.baseline import BASELINE, Baseline, algorithm_label, identity_of
+from bench.regress.case_result import CaseResult, Status
 from bench.regress.election_table import (
     ELECTIONS,
     name_without_size,
     tabulate_elections,
 )
-from bench.regress.exact_cases import CaseResult, Status
 from bench.regress.growth import fit_growth, show_growth
+from bench.regress.judge import NEVER_ELECTS, can_accept
+from bench.regress.measurements import ExactMeasurement
 from bench.regress.reported_counts import (
     baseline_count,
     current_count,
@@ -30,7 +32,6 @@ from bench.regress.reported_counts import (
 )
 from bench.regress.sampled.mean_comparison import format_count
 from bench.regress.sampled.samples import Measure
-from bench.regress.sampled_checks import NEVER_ELECTS
 from bench.regress.show_side_by_side import list_changes
 from bench.trial.undeclared_knowledge import add_knowledge_hint
 
@@ -65,13 +66,18 @@ def format_reason(result: CaseResult, brief: bool = False) -> str:
         return f"on real processes: {result.invalid}"
     if result.status == Status.LEFT_OUT:
         return f"{result.left_out}"
-    reasons = result.wrong or result.changes
+    deviation = result.violation or result.move
+    reasons = deviation.reasons
     if brief:
-        reasons = [str(result.increase)] if result.increase else reasons[:1]
+        reasons = [str(deviation.increase)] if deviation.increase else reasons[:1]
+    if not reasons:
+        return ""
     why = "; ".join(reasons)
-    if why and result.when:
-        why += f", in {result.when}"
-    return f"{why}; {result.together}" if why and result.together else why
+    if result.measured.when:
+        why += f", in {result.measured.when}"
+    if result.move.together and not result.violation:
+        why += f"; {result.move.together}"
+    return why
 
 
 def format_agreement(result: CaseResult) -> str:
@@ -80,11 +86,9 @@ def format_agreement(result: CaseResult) -> str:
     note = explain_count(result)
     if now is None:
         return note or "not counted"
-    if result.agreement is not None:
-        source = result.agreement
-    elif result.proven:
-        source = "as the theorem says"
-    elif result.varies and now == before:
+    if isinstance(result.measured, ExactMeasurement) and result.measured.proven:
+        source = result.measured.agreement or "as the theorem says"
+    elif result.comparison and now == before:
         source = "as before"
     elif before is not None:
         source = f"{before} in the baseline"
@@ -105,7 +109,8 @@ def select_cases(results: Iterable[CaseResult], *statuses: Status) -> list[CaseR
 def severity(result: CaseResult) -> tuple[bool, bool, bool, int, float]:
     """Rank a case: a violation, what `--show` can print, the user's own settings, the smallest."""
     is_own = result.has_declared_parameters
-    return bool(result.wrong), bool(result.when), is_own, -result.n, -(result.messages or 0)
+    can_show = bool(result.measured.when)
+    return bool(result.wrong), can_show, is_own, -result.n, -(result.count.now or 0)
 
 
 def first_by_algorithm(results: Iterable[CaseResult], *statuses: Status) -> list[CaseResult]:
@@ -149,15 +154,16 @@ def show_outcome(results: Sequence[CaseResult], names: Iterable[str], verbose: b
     for result in list_slowest(results):
         click.echo(escape_controls(f"slower {result.name}: {result.slower}"))
     for result in first_by_algorithm(filter(has_begun_to_hang, passing), Status.UNCHANGED):
-        assert result.sample is not None
-        trials = f"{result.sample.unfinished} of {result.sample.trials} trials"
+        sample = result.count.sample
+        assert sample is not None
+        trials = f"{sample.unfinished} of {sample.trials} trials"
         hangs = f"{trials} do not end, and none before; that may be chance"
         click.echo(escape_controls(f"unfinished {result.name}: {hangs}"))
 
 
 def has_begun_to_hang(result: CaseResult) -> bool:
     """Return whether some trials of a case reach a limit, and none of the baseline's did."""
-    before, now = result.sample_before, result.sample
+    before, now = result.sample_before, result.count.sample
     if before is None or now is None or result.defects:
         return False
     return now.unfinished > before.unfinished == 0
@@ -190,7 +196,7 @@ def format_reservations(results: Sequence[CaseResult]) -> str:
 
 def list_changed(results: Sequence[CaseResult]) -> list[str]:
     """List the algorithms that send more or fewer messages than in the baseline, or are slower."""
-    return list(dict.fromkeys(it.algorithm for it in results if it.changes or it.slower))
+    return list(dict.fromkeys(it.algorithm for it in results if it.move.reasons or it.slower))
 
 
 def print_baseline_gaps(
@@ -213,7 +219,7 @@ def print_baseline_gaps(
         return
     elif outdated := select_cases(results, Status.BETTER, Status.NEW, Status.GONE):
         click.echo(f"{path} is out of date in {format_totals(outdated)}; {risk}")
-    elif saving := sum(result.saves_heartbeats for result in results):
+    elif saving := sum(it.comparison.saves_heartbeats for it in results if it.comparison):
         cases = pluralize(saving, "case")
         click.echo(f"{path} is out of date in {cases} with fewer heartbeats; {risk}")
 
@@ -233,7 +239,9 @@ def list_uncompared(results: Sequence[CaseResult], path: Path) -> list[str]:
 def lacks_uptime(result: CaseResult) -> bool:
     """Return whether more heartbeats fail a case whose baseline lacks the time with a leader."""
     before = result.sample_before
-    return result.measure == Measure.HEARTBEATS and before is not None and before.uptime is None
+    return (
+        result.move.measure == Measure.HEARTBEATS and before is not None and before.uptime is None
+    )
 
 
 def print_known_failures(
@@ -253,7 +261,7 @@ def print_known_failures(
 def print_way_to_accept(path: Path, results: Sequence[CaseResult]) -> None:
     """Print the options that accept the failing cases, if they can."""
     broken = select_cases(results, Status.BROKEN)
-    if judge_cases(results) == Decision.FAIL and all(it.is_recordable for it in broken):
+    if judge_cases(results) == Decision.FAIL and can_accept(broken):
         aim = "record a known failure" if any(it.defects for it in broken) else "accept this"
         click.echo(f"to {aim} in {path}, add: --update --because 'REASON'")
 
@@ -265,9 +273,9 @@ def print_source_changes(name: str, path: Path, first: CaseResult) -> None:
     changes = list_changes(name, path)
     if changes:
         click.echo(f"{name} has changed since {path} was written: {'; '.join(changes[:3])}")
-    if first.rerun:
-        click.echo(f"run this election: {first.rerun}")
-    elif first.when:
+    if first.violation and first.violation.rerun:
+        click.echo(f"run this election: {first.violation.rerun}")
+    elif first.measured.when:
         click.echo(f"see such an election before and now: {format_show_command(first, path)}")
 
 
@@ -366,9 +374,9 @@ def format_headline(results: Sequence[CaseResult], baseline: Path) -> str:
     for first in select_cases(results, *FAILING)[:1]:
         reason = f"{first.name}: {format_reason(first, brief=True)}"
         lines.append(f"Start with {escape_markdown(reason)}")
-        if first.rerun:
-            lines.append(f"Run it: {quote_markdown(first.rerun)}")
-        elif first.when:
+        if first.violation and first.violation.rerun:
+            lines.append(f"Run it: {quote_markdown(first.violation.rerun)}")
+        elif first.measured.when:
             lines.append(f"See it: {quote_markdown(format_show_command(first, baseline))}")
     if table := tabulate_elections(results, list_changed(results)):
         lines.append(as_markdown(table))
@@ -380,7 +388,7 @@ def tabulate_counts(results: Sequence[CaseResult]) -> str:
     rows = []
     for result in results:
         now = format_current_count(result)
-        if not result.is_stopped and (note := explain_count(result)):
+        if not result.count.is_stopped and (note := explain_count(result)):
             now += f" ({note})"
         rows.append((result.name, format_count(baseline_count(result)), now, format_reason(result)))
     columns = ("case", "messages in the baseline", "messages now", "what changed")

@@ -7,11 +7,14 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from queue import SimpleQueue
 
-import msgspec
+from msgspec.structs import replace
 
 from bench._support.progress_clock import count_progress
 from bench.engines.processes.launcher_client import LauncherClient
-from bench.regress.exact_cases import CaseResult, count_by_kind
+from bench.regress.case_result import CaseResult
+from bench.regress.exact_cases import count_by_kind
+from bench.regress.judge import judge_case
+from bench.regress.measurements import ExactMeasurement
 from bench.regress.oracle.stalls import StalledError, run_watched
 from bench.regress.oracle.theorem_check import check_trial, delta_of
 from bench.trial.scenario import Scenario
@@ -43,7 +46,7 @@ def run_on_processes(
         yield from count_progress(done, len(passed), "cases on real processes")
     if engines.failing >= MAX_FAILING_SECONDS:
         wrong = f"trials failed for {MAX_FAILING_SECONDS:.0f} s; the rest ran in simulation alone"
-        yield CaseResult("real processes", None, [wrong])
+        yield judge_case(ExactMeasurement(name="real processes", messages=None, wrong=[wrong]))
 
 
 class EnginePool:
@@ -56,30 +59,32 @@ class EnginePool:
     def check(self, case: tuple[Scenario, CaseResult]) -> CaseResult:
         """Run a case on a free engine, unless too many have failed."""
         scenario, result = case
+        measured = result.measured
+        assert isinstance(measured, ExactMeasurement)
         processes = self.free.get()
         began = time.monotonic()
         try:
             if self.failing < MAX_FAILING_SECONDS:
-                wrongs = find_differences(processes, scenario, result.counts)
-                result.wrong = [f"on real processes: {wrong}" for wrong in wrongs]
+                wrongs = find_differences(processes, scenario, measured.counts)
+                measured = replace(measured, wrong=[f"on real processes: {it}" for it in wrongs])
                 if wrongs:
                     self.failing += time.monotonic() - began
         except StalledError as error:
-            result.invalid = str(error)
+            measured = replace(measured, stall=str(error))
         finally:
             self.free.put(processes)
-        return result
+        return judge_case(measured)
 
 
 def find_differences(
     processes: LauncherClient, scenario: Scenario, counts: Counter[str]
 ) -> list[str]:
     """Describe how real processes deviate from `counts`, or else from the theorem."""
-    scenario = msgspec.structs.replace(scenario, horizon=PROCESS_HORIZON)
+    scenario = replace(scenario, horizon=PROCESS_HORIZON)
     if counts:
         return repeat_on_processes(processes, scenario, counts)
     delta = delta_of(scenario.algorithm, processes.name)
-    return check_trial(processes, msgspec.structs.replace(scenario, delta=delta)).wrong
+    return check_trial(processes, replace(scenario, delta=delta)).wrong
 
 
 def repeat_on_processes(

@@ -1,8 +1,8 @@
 """Give every output the same counts of a case, and say how they were measured."""
 
 from bench._support.plural import pluralize
+from bench.regress.case_result import CaseResult
 from bench.regress.election_table import name_window
-from bench.regress.exact_cases import CaseResult
 from bench.regress.exact_checks import COUNTED_PERIODS, HEARTBEATS_CASE
 from bench.regress.sampled.mean_comparison import format_count, format_fraction
 from bench.regress.sampled.samples import CountSample
@@ -10,13 +10,13 @@ from bench.regress.sampled.samples import CountSample
 
 def current_count(result: CaseResult) -> float | None:
     """Return a case's messages or their mean; None if it was stopped, or no election has ended."""
-    return None if result.is_stopped else _keep_measured(result.messages, result.sample)
+    count = result.count
+    return None if count.is_stopped else _keep_measured(count.now, count.sample)
 
 
 def baseline_count(result: CaseResult) -> float | None:
     """Return a case's total in the baseline; the mean if it varies."""
-    count = result.mean_before if result.varies else result.before
-    return _keep_measured(count, result.sample_before)
+    return _keep_measured(result.count.before, result.sample_before)
 
 
 def _keep_measured(count: float | None, sample: CountSample | None) -> float | None:
@@ -27,23 +27,23 @@ def _keep_measured(count: float | None, sample: CountSample | None) -> float | N
 
 
 def format_current_count(result: CaseResult) -> str:
-    if result.is_stopped:
-        return f"stopped at {format_count(result.messages)}"
+    if result.count.is_stopped:
+        return f"stopped at {format_count(result.count.now)}"
     return format_count(current_count(result))
 
 
 def explain_count(result: CaseResult) -> str | None:
     """Say what `current_count` is, and why a difference decides nothing; None for a plain count."""
     notes = list[str]()
-    if result.is_stopped:
+    if result.count.is_stopped:
         notes.append(format_current_count(result))
-    elif result.sample is not None:
-        notes += _describe_mean(result, result.sample)
+    elif result.count.sample is not None:
+        notes += _describe_mean(result, result.count.sample)
     elif f"{HEARTBEATS_CASE} n=" in result.name:
         notes.append(f"in {COUNTED_PERIODS} periods")
-    has_number = result.is_stopped or current_count(result) is not None
-    if result.remark and has_number and result.messages != baseline_count(result):
-        notes.append(result.remark)
+    has_number = result.count.is_stopped or current_count(result) is not None
+    if result.count.remark and has_number and result.count.now != baseline_count(result):
+        notes.append(result.count.remark)
     return ", ".join(notes) or None
 
 
@@ -52,7 +52,7 @@ def _describe_mean(result: CaseResult, sample: CountSample) -> list[str]:
     if not finished:
         return ["no election ended"]
     notes = [f"mean of {pluralize(finished, 'trial')}"]
-    if result.counts_heartbeats:
+    if result.sampled and result.sampled.counts_heartbeats:
         notes += ["heartbeats", name_window(sample)]
     if sample.failed:
         notes.append(f"{format_fraction(sample.failed)} of the elections failed")

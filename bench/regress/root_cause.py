@@ -4,10 +4,30 @@ from collections.abc import Mapping, Sequence
 
 from bench.regress.exact_cases import Increase
 from bench.regress.sampled.mean_comparison import MeanChange, compare_means
+from bench.regress.sampled.paired_comparison import Direction
 from bench.regress.sampled.payload import PAYLOAD
-from bench.regress.sampled.samples import CountSample, Mean, Measure, is_message_type
+from bench.regress.sampled.samples import (
+    HEARTBEAT_MEASURES,
+    CountSample,
+    Mean,
+    Measure,
+    is_message_type,
+)
+from bench.regress.sampled.traffic import split_both
+from bench.regress.sampled_checks import Comparison
 
 BASELINE_REFERENCE = "in the baseline"
+
+
+def explain_rise(compared: Comparison, measure: Measure) -> Increase | None:
+    """Return the increase that explains why a measure of a case has risen, if one can be named."""
+    if measure == Measure.FAILED:
+        return None
+    rises = compared.list_changes(measure, Direction.RISE)
+    old, new = split_both(compared.case.algorithm, compared.before, compared.now)
+    if measure in HEARTBEAT_MEASURES:
+        return find_increase(measure, rises, old.heartbeats, new.heartbeats)
+    return find_increase(measure, rises, old.election, new.election)
 
 
 def find_increase(

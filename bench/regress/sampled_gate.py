@@ -8,8 +8,12 @@ from msgspec.structs import replace
 
 from algorithms import ALGORITHMS
 from bench.regress.baseline import Entry, algorithm_label, has_old_rules, identity_of
+from bench.regress.case_result import CaseResult
 from bench.regress.exact_cases import LARGE_SIZES as EXACT_LARGE_SIZES
-from bench.regress.exact_cases import CaseResult, is_exact_case, make_case_scenario
+from bench.regress.exact_cases import is_exact_case, make_case_scenario
+from bench.regress.judge import judge_case
+from bench.regress.measurements import LeftOutCase, SampledMeasurement, Trials
+from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.sampled.cases import (
     HEARTBEATS,
     SampledCase,
@@ -21,14 +25,7 @@ from bench.regress.sampled.mean_comparison import z_threshold
 from bench.regress.sampled.new_samples import LeftOut, sample_new_case
 from bench.regress.sampled.samples import CountSample
 from bench.regress.sampled.stored_samples import add_message_limits, repeat_sample
-from bench.regress.sampled_checks import (
-    Comparison,
-    check_defects,
-    compare_samples,
-    compare_together,
-    make_result,
-    report_comparison,
-)
+from bench.regress.sampled_checks import Comparison, Comparisons, compare_samples, compare_together
 from bench.runs.code_version import list_built_in_files
 from bench.trial.corrections import OldSetting, StoredTrial, find_unrepeatable
 from bench.trial.parameter_units import join_parameters
@@ -71,33 +68,52 @@ class SampledGate:
         self.jobs += [SampleJob(case, None) for case in self.today.values() if case.name in new]
         self.limit = z_threshold(list(stored.values()))
         self.recorded = set(identity_of(known, label).known_failures)
-        self.passing = list[Comparison]()
+        self.passing = Comparisons()
 
     def judge(self, job: SampleJob, now: CountSample | LeftOut) -> Iterator[CaseResult]:
         """Yield the result of a case, unless the other cases may still change it."""
-        if job.before is None or isinstance(now, LeftOut):
-            yield self.complete(make_result(self.label, job.case, now), job.case)
+        case = job.case
+        if isinstance(now, LeftOut):
+            name = self.label + case.name
+            yield judge_case(LeftOutCase(name=name, algorithm=case.algorithm, reason=now.reason))
+            return
+        if job.before is None:
+            yield self.judge_sample(case, now, None)
             return
         if job.holds_old_failures:
             self.recorded |= now.defects.keys()
-        compared = compare_samples(self.label, job.case, job.before, now, self.limit)
-        result = self.complete(report_comparison(compared), job.case)
+        compared = compare_samples(case, job.before, now, self.limit)
+        result = self.judge_sample(case, now, compared)
         if result.fails:
             yield result
         else:
-            self.passing.append(compared)
+            self.passing[case] = compared
 
     def judge_rest(self) -> Iterator[CaseResult]:
         """Yield the results of the cases that did not fail by themselves."""
-        compare_together(self.passing)
-        for compared in self.passing:
-            yield self.complete(report_comparison(compared), compared.case)
+        for case, compared in compare_together(self.passing).items():
+            yield self.judge_sample(case, compared.now, compared)
 
-    def complete(self, result: CaseResult, case: SampledCase) -> CaseResult:
-        result.case = self.today.get(case.name)
-        if result.sample is not None:
-            check_defects(result, case, result.sample, self.recorded)
-        return result
+    def judge_sample(
+        self, case: SampledCase, now: CountSample, compared: Comparison | None
+    ) -> CaseResult:
+        measured = record_trials(self.label, Trials(case, now, frozenset(self.recorded)), compared)
+        return judge_case(replace(measured, today=self.today.get(case.name)))
+
+
+def record_trials(
+    label: str, trials: Trials, compared: Comparison | None = None
+) -> SampledMeasurement:
+    """Return the measurement of a sampled case of the algorithm with this label."""
+    case = trials.case
+    return SampledMeasurement(
+        name=label + case.name,
+        algorithm=case.algorithm,
+        when=str(case),
+        trials=trials,
+        counts_heartbeats=sends_only_heartbeats(find_algorithm(case.algorithm)),
+        comparison=compared,
+    )
 
 
 def is_redundant(label: str, case: SampledCase) -> bool:

@@ -22,14 +22,15 @@ from bench.regress.complexity_limits import (
     SCALING_SIZES,
     Budget,
     Series,
+    as_stopped,
     check_budget,
     check_class,
     declared_class,
-    mark_stopped,
     max_series_messages,
 )
-from bench.regress.exact_cases import CaseResult, WorstFound, make_case_scenario
+from bench.regress.exact_cases import WorstFound, make_case_scenario
 from bench.regress.exact_checks import compare_with_bounds
+from bench.regress.measurements import ExactMeasurement, WorstMeasurement
 from bench.regress.oracle.checked_simulation import replay_command
 from bench.regress.oracle.theorem_check import claims_of, measure_graph, sends_only_heartbeats
 from bench.regress.sampled.stored_samples import choose_message_limit
@@ -53,7 +54,9 @@ class WorstCaseJob(NamedTuple):
     search: bool
 
 
-def check_worst_cases(job: WorstCaseJob, budget: Budget | None = None) -> Iterator[CaseResult]:
+def check_worst_cases(
+    job: WorstCaseJob, budget: Budget | None = None
+) -> Iterator[WorstMeasurement | ExactMeasurement]:
     """Yield the worst case of each size, and then what the class and the budget say of them."""
     node_class = find_algorithm(job.algorithm)
     if sends_only_heartbeats(node_class):
@@ -63,13 +66,12 @@ def check_worst_cases(job: WorstCaseJob, budget: Budget | None = None) -> Iterat
         worst = WorstBySize()
         is_complete = True
         for n in node_class.model.possible_sizes(sizes):
-            result = check_worst_case(job, initiators, n)
-            yield result
-            if result.wrong:  # larger elections would only take longer to fail
+            measured = check_worst_case(job, initiators, n)
+            yield measured
+            if measured.wrong:  # larger elections would only take longer to fail
                 return
-            assert result.worst is not None
-            worst[n] = result.worst
-            is_complete = is_complete and not result.is_stopped
+            worst[n] = measured.worst
+            is_complete = is_complete and not measured.is_stopped
         if is_complete:
             yield from check_limits(job.algorithm, initiators, worst, budget)
 
@@ -96,7 +98,6 @@ def worst_scenario(job: WorstCaseJob, case: str) -> Scenario:
     for initiators, n in product(list_initiators(job.algorithm), WORST_SIZES):
         if name_case(initiators, n) == case:
             worst = check_worst_case(job, initiators, n).worst
-            assert worst is not None
             return worst.election.apply_to(make_case_scenario(job.algorithm, n))
     raise ValueError(case)
 
@@ -104,53 +105,45 @@ def worst_scenario(job: WorstCaseJob, case: str) -> Scenario:
 # -- one size ------------------------------------------------------------------------------------
 
 
-def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> CaseResult:
-    """Find the worst case of one size, and compare it with the baseline and the claimed bound."""
+def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> WorstMeasurement:
+    """Find the worst case of one size, and compare it with the claimed bound."""
     name = name_case(initiators, n)
     stored = job.stored.get(name)
     search = make_search(job.algorithm, initiators, n)
-    result = CaseResult(name, None, proven=False, algorithm=job.algorithm)
+    before = None
+    repeated = None
+    is_chance = False
     if stored is not None and search.permits(stored.election):
         if not job.search:
             search.limit = min(search.limit, choose_message_limit(stored.messages, n))
         search.score(stored.election)
         search.try_patterns()
-        result.before = stored.messages
-        result.messages = search.messages
-        if differs_by_chance(search, stored.messages):
-            result.is_noise = True
-            result.remark = "within noise"
-    if (result.before is None or job.search) and not search.is_stopped:
+        before = stored.messages
+        repeated = search.messages
+        is_chance = differs_by_chance(search, before)
+    if (before is None or job.search) and not search.is_stopped:
         # A new search, as one that went on from the baseline would find more in unchanged code
         again = make_search(job.algorithm, initiators, n)
         again.run()
         search.score(again.found)
-        excuse_new_search(result, search.messages)
-    result.messages = search.messages
 
     scenario = search.found.apply_to(search.scenario)
-    result.worst = WorstFound(search.messages, search.found)
-    result.is_stopped = search.is_stopped
     # Below the limit that ends every search, nobody knows if the election would have ended
-    if not search.is_stopped or search.limit >= max_useful_messages(n):
-        result.wrong = list(find_violations(scenario))
-    result.when = f"an election of {n} nodes with {describe_election(search.found)}"
-    if result.wrong:
-        result.is_stopped |= bool(count_messages(scenario).error)
-        result.rerun = replay_command(scenario, "simulate")
-    return result
-
-
-def excuse_new_search(result: CaseResult, found: int) -> None:
-    """Keep a case from getting worse only because a new search has `found` more messages.
-
-    The old code may have had that election, too.
-    """
-    if result.before is None or found == result.messages:
-        return
-    if found > result.before and not result.has_grown:
-        result.is_noise = True
-        result.remark = "found by a new search"
+    is_decided = not search.is_stopped or search.limit >= max_useful_messages(n)
+    wrong = list(find_violations(scenario)) if is_decided else []
+    has_raised = bool(wrong and count_messages(scenario).error)
+    return WorstMeasurement(
+        name=name,
+        algorithm=job.algorithm,
+        when=f"an election of {n} nodes with {describe_election(search.found)}",
+        worst=WorstFound(search.messages, search.found),
+        before=before,
+        repeated=repeated,
+        differs_by_chance=is_chance,
+        wrong=wrong,
+        rerun=replay_command(scenario, "simulate") if wrong else None,
+        is_stopped=search.is_stopped or has_raised,
+    )
 
 
 def differs_by_chance(search: ExtremeSearch, before: int) -> bool:
@@ -209,7 +202,7 @@ def describe_election(election: Election) -> str:
 
 def check_limits(
     algorithm: str, initiators: str, worst: WorstBySize, budget: Budget | None
-) -> Iterator[CaseResult]:
+) -> Iterator[ExactMeasurement]:
     """Hold a series of worst cases against the declared complexity class and the budget."""
     series = Series(initiators, "worst-found")
     declared = declared_class(declared_bounds(algorithm, initiators), series)
@@ -217,23 +210,26 @@ def check_limits(
         return
     worst = extend_series(algorithm, initiators, worst)
     totals = {n: [found.messages] for n, found in worst.items()}
-    results = list[CaseResult]()
+    checked = list[ExactMeasurement]()
     if declared is not None:
         graphs = {n: measure_graph(make_case_scenario(algorithm, n)) for n in totals}
-        results.append(check_class(series, totals, declared, graphs))
+        checked.append(check_class(series, totals, declared, graphs))
     if budget is not None:
-        results.append(check_budget(series, totals, budget))
-    for result in results:
-        if worst[result.n].messages > max_useful_messages(result.n):
-            mark_stopped(result)
-        election = worst[result.n].election
-        scenario = election.apply_to(make_case_scenario(algorithm, result.n))
-        result.rerun = replay_command(scenario, "simulate")
-        if result.n in WORST_SIZES:  # more ids would fill the screen
-            result.wrong = [
-                f"{wrong}, with {describe_election(election)}" for wrong in result.wrong
-            ]
-        yield result
+        checked.append(check_budget(series, totals, budget))
+    for measured in checked:
+        yield add_election(measured, algorithm, worst[measured.n])
+
+
+def add_election(measured: ExactMeasurement, algorithm: str, worst: WorstFound) -> ExactMeasurement:
+    """Return the check of a series, with the election that decides it."""
+    n = measured.n
+    if worst.messages > max_useful_messages(n):
+        measured = as_stopped(measured)
+    wrong = measured.wrong
+    if n in WORST_SIZES:  # more ids would fill the screen
+        wrong = [f"{it}, with {describe_election(worst.election)}" for it in wrong]
+    scenario = worst.election.apply_to(make_case_scenario(algorithm, n))
+    return replace(measured, wrong=wrong, rerun=replay_command(scenario, "simulate"))
 
 
 def extend_series(algorithm: str, initiators: str, searched: WorstBySize) -> WorstBySize:

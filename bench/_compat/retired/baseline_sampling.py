@@ -6,12 +6,14 @@ from typing import Any, NamedTuple
 
 from msgspec.structs import replace
 
+from bench._compat.retired.gate_results import compare_sampled_case
 from bench._support.verdict import Verdict
-from bench.regress import baseline_update, gate
+from bench.regress import gate
 from bench.regress.baseline import Baseline, Entry
-from bench.regress.baseline_update import collect_entries, update_baseline
-from bench.regress.exact_cases import CaseResult
-from bench.regress.renewal import renew_entries
+from bench.regress.baseline_update import update_baseline
+from bench.regress.case_result import CaseResult
+from bench.regress.judge import accept_failures
+from bench.regress.renewal import Renewal, collect_entries, renew_entries
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.mean_comparison import z_threshold
 from bench.regress.sampled.samples import (
@@ -22,7 +24,6 @@ from bench.regress.sampled.samples import (
     make_sample,
     simulate_trials,
 )
-from bench.regress.sampled_checks import compare_sampled_case
 from bench.regress.sampled_gate import SampledGate, baseline_samples
 
 # Nothing reads these any more
@@ -69,16 +70,17 @@ def compare_sampled_cases(
         yield compare_sampled_case(labels[case.algorithm], case, before, now, limit)
 
 
-def add_samples(labels: Mapping[str, str], results: Iterable[CaseResult]) -> list[CaseResult]:
-    """Return the results, and one with a new entry for each sampled case."""
+def add_samples(labels: Mapping[str, str], results: Iterable[CaseResult]) -> Renewal:
+    """Return the results and their entries, with a new entry for each sampled case."""
     gates = {name: SampledGate(name, label, {}) for name, label in labels.items()}
     jobs = [job for one in gates.values() for job in one.jobs]
     sampled = list(gate.judge_samples(gates, jobs, gate.map_parallel(gate.run_job, jobs)))
-    renew_entries(labels, {}, sampled, renews_all=True)
+    renewed = renew_entries(labels, {}, sampled, renews_all=True)
     by_name = {result.name: result for result in results}
-    for result in sampled:
-        by_name.setdefault(result.name, result).entry = result.entry
-    return list(by_name.values())
+    entries = collect_entries(by_name.values()) | renewed.entries
+    for result in renewed.results:
+        by_name.setdefault(result.name, result)
+    return Renewal(list(by_name.values()), entries)
 
 
 def sample_all(names: Sequence[str]) -> dict[SampledCase, CountSample]:
@@ -88,7 +90,7 @@ def sample_all(names: Sequence[str]) -> dict[SampledCase, CountSample]:
 
 
 def measure_entries(labels: Mapping[str, str], results: Iterable[CaseResult]) -> dict[str, Entry]:
-    return collect_entries(add_samples(labels, results))
+    return add_samples(labels, results).entries
 
 
 def renew(
@@ -98,6 +100,6 @@ def renew(
     results: Sequence[CaseResult],
     because: str | None,
 ) -> Verdict:
-    results = add_samples(labels, results)
-    baseline_update.accept_growth(results, because)
-    return update_baseline(path, stored, labels, results, because)
+    results, entries = add_samples(labels, results)
+    accepted = accept_failures(results, because)
+    return update_baseline(path, stored, labels, Renewal(accepted, entries), because)

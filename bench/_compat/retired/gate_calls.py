@@ -6,13 +6,15 @@ from pathlib import Path
 import click
 
 from algorithms.model import Arrangement
+from bench._compat.retired.gate_results import make_result
 from bench._support.text_tables import as_markdown, make_table
 from bench.regress import baseline as baseline_file
 from bench.regress import gate, main, output, verdict_output
 from bench.regress.baseline import BASELINE, Baseline, Entry, count_entry
 from bench.regress.baseline_identity import choose_new_labels
 from bench.regress.baseline_update import retained_entries
-from bench.regress.exact_cases import CaseResult, count_by_kind
+from bench.regress.case_result import CaseResult
+from bench.regress.exact_cases import count_by_kind
 from bench.regress.oracle.theorem_check import arrangement_of
 from bench.regress.reported_counts import baseline_count
 from bench.regress.sampled.mean_comparison import compare_means, format_count, z_threshold
@@ -30,7 +32,7 @@ def tabulate_counts(
     first: str, last: str, results: Sequence[CaseResult], remarks: Iterable[str]
 ) -> str:
     rows = [
-        (it.name, format_count(baseline_count(it)), format_count(it.messages), remark)
+        (it.name, format_count(baseline_count(it)), format_count(it.count.now), remark)
         for it, remark in zip(results, remarks, strict=True)
     ]
     return as_markdown(make_table((first, "messages in the baseline", "messages now", last), rows))
@@ -55,7 +57,7 @@ def write_baseline(
     path: Path, results: list[CaseResult], baseline: dict[str, int], algorithms: tuple[str, ...]
 ) -> None:
     others = retained_entries(Baseline(dict(baseline)), choose_new_labels(algorithms, set()))
-    counts = {it.name: round(it.messages) for it in results if it.messages is not None}
+    counts = {it.name: round(it.count.now) for it in results if it.count.now is not None}
     baseline_file.write_baseline(path, {**others, **counts})
 
 
@@ -84,7 +86,7 @@ def find_worse(old: Mapping[str, Entry], counts: Mapping[str, Entry]) -> Sequenc
         before = old.get(name)
         changes: Sequence[object] = ()
         if isinstance(before, int) and isinstance(now, int) and now > before:
-            changes = CaseResult(name, now, before=before).changes
+            changes = make_result(name, now, before=before).move.reasons
         elif isinstance(before, CountSample) and isinstance(now, CountSample):
             changes = [it for it in compare_means(before, now) if it.z_score > limit]
         worse += [f"{name}: {change}" for change in changes]

@@ -7,18 +7,19 @@ from itertools import chain
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
 from bench._support.progress_clock import count_progress
 from bench.regress.baseline import IDENTITY_SUFFIX, Baseline
 from bench.regress.baseline_identity import identify
-from bench.regress.baseline_update import collect_entries
+from bench.regress.case_result import CaseResult, Status
 from bench.regress.checkout import CannotRunError, Checkout
 from bench.regress.complexity_limits import parse_budget
 from bench.regress.election_table import NO_LEADER, count_election
-from bench.regress.exact_cases import CaseResult, Status
 from bench.regress.follow_renames import Location, list_differences
-from bench.regress.gate import simulate_cases
+from bench.regress.gate import find_missing_cases, simulate_cases
 from bench.regress.history.commits import Commit
-from bench.regress.main import find_missing_cases
+from bench.regress.measurements import WorstMeasurement
 from bench.regress.renamed_messages import rename_entries, renamed_messages
 from bench.regress.renewal import renew_entries
 from bench.regress.sampled.cases import SampledCase
@@ -91,13 +92,21 @@ def measure_commits(
         except CannotRunError as error:
             yield Step(commit, location, Change.NOT_RUN, error=str(error))
             continue
-        for case in cases:
-            case.name = case.name.removeprefix(LABEL).strip()
-            case.algorithm = str(location)
-            case.wrong = list(map(checkout.hide_tree, case.wrong))
-            case.rerun = case.rerun and checkout.hide_tree(case.rerun)
+        cases = [relocate(case, location, checkout) for case in cases]
         last = Step(commit, location, change, messages, cases)
         yield last
+
+
+def relocate(result: CaseResult, location: Location, checkout: Checkout) -> CaseResult:
+    """Return a result that names the algorithm's place in git, and no temporary directory."""
+    name = result.name.removeprefix(LABEL).strip()
+    measured = replace(result.measured, name=name, algorithm=str(location))
+    violation = result.violation
+    if violation:
+        reasons = list(map(checkout.hide_tree, violation.reasons))
+        rerun = violation.rerun and checkout.hide_tree(violation.rerun)
+        violation = replace(violation, reasons=reasons, rerun=rerun)
+    return replace(result, measured=measured, violation=violation)
 
 
 def has_same_code(checkout: Checkout, measured: Commit, commit: Commit) -> bool:
@@ -126,14 +135,14 @@ def measure_version(algorithm: str, baseline: Baseline, max_messages: str | None
     cases += find_missing_cases(known, labels, cases)
     statuses = {case.status for case in cases}
     change = judge_version(statuses, has_baseline=bool(baseline.entries))
-    if change != Change.BROKEN:
-        # The trials stay while nothing moves, so that many small rises add up to a significant one
-        renew_entries(labels, known.entries, cases, renews_all=change != Change.UNCHANGED)
-        change = judge_version({it.status for it in cases}, has_baseline=bool(baseline.entries))
+    if change == Change.BROKEN:
+        return Measured(change, count_shown(algorithm, cases), cases, baseline)
+    # The trials stay while nothing moves, so that many small rises add up to a significant one
+    cases, entries = renew_entries(labels, known.entries, cases, change != Change.UNCHANGED)
+    change = judge_version({it.status for it in cases}, has_baseline=bool(baseline.entries))
     has_moved = change != Change.UNCHANGED or not statuses.isdisjoint((Status.NEW, Status.GONE))
     if has_moved and change != Change.BROKEN:
-        baseline = Baseline(collect_entries(cases))
-        baseline.entries[LABEL + IDENTITY_SUFFIX] = identify(algorithm, Path())
+        baseline = Baseline(entries | {LABEL + IDENTITY_SUFFIX: identify(algorithm, Path())})
     return Measured(change, count_shown(algorithm, cases), cases, baseline)
 
 
@@ -150,10 +159,11 @@ def count_shown(algorithm: str, cases: Sequence[CaseResult]) -> dict[str, float]
     for column, fault in SHOWN_FAULTS.items():
         name = LABEL + SampledCase(algorithm, SHOWN_NODES, fault).name
         for case in cases:
-            count = count_election(case, case.sample) if case.name == name else None
+            count = count_election(case, case.count.sample) if case.name == name else None
             if count is not None and count != NO_LEADER:
                 messages[column] = count
-    worst = [case for case in cases if case.worst and case.n == SHOWN_NODES]
-    if worst and not any(case.is_stopped for case in worst):
-        messages[WORST] = max(case.messages or 0 for case in worst)
+    sized = [case.measured for case in cases if case.n == SHOWN_NODES]
+    worst = [it for it in sized if isinstance(it, WorstMeasurement)]
+    if worst and not any(it.is_stopped for it in worst):
+        messages[WORST] = max(it.worst.messages for it in worst)
     return messages

@@ -49,9 +49,12 @@ def describe_windows(steps: Sequence[Step]) -> Iterator[str]:
     last = None
     for step in steps:
         case = next((it for it in step.cases if it.name == f"under none n={SHOWN_NODES}"), None)
-        if case and case.sample and case.counts_heartbeats and case.sample.window != last:
-            last = case.sample.window
-            yield f"from {step.commit.short}, the counts are heartbeats {name_window(case.sample)}"
+        if case is None or case.sampled is None or not case.sampled.counts_heartbeats:
+            continue
+        sample = case.count.sample
+        if sample and sample.window != last:
+            last = sample.window
+            yield f"from {step.commit.short}, the counts are heartbeats {name_window(sample)}"
 
 
 def step_as_json(step: Step) -> dict[str, object]:

@@ -5,13 +5,13 @@ import math
 import pytest
 
 from bench.regress.baseline import Identity
-from bench.regress.exact_cases import Status
+from bench.regress.case_result import Status
 from bench.regress.gate import needs_old_setting
 from bench.regress.output import write_gate_junit, write_gate_summary
 from bench.regress.sampled.samples import CountSample, Mean
-from bench.regress.sampled_checks import compare_sampled_case
 from bench.regress.sampled_gate import baseline_samples
 from bench.trial.row import SCHEMA
+from tests.helpers.gate_results import compare_sampled_case
 
 
 def make_sample(messages=10, failed=0.0):

@@ -14,11 +14,11 @@ from bench.regress.exact_checks import check_heartbeats, check_recovery
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.new_samples import OUTSIDE_MODEL, LeftOut, sample_new_case
 from bench.regress.sampled.samples import UNFINISHED, count_messages, make_sample
-from bench.regress.sampled_checks import compare_sampled_case
 from tests import ROOT
 from tests.helpers import raft_edits as edits
 from tests.helpers.commands import bench
 from tests.helpers.gate import BASELINE, SmallGate
+from tests.helpers.gate_results import compare_sampled_case
 
 ANNOUNCE = "self.send(NEXT, Leader(self.id))"
 RARELY_SILENT = (ANNOUNCE, f"self.rng.random() < 0.1 or {ANNOUNCE}")

@@ -12,7 +12,7 @@ from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import add_window, list_cases
 from bench.regress.sampled.new_samples import LeftOut, sample_new_case
 from bench.regress.sampled.samples import MIN_TRIALS, count_messages, make_sample, make_simulation, simulate_trials
-from bench.regress.sampled_checks import compare_sampled_case
+from tests.helpers.gate_results import compare_sampled_case
 from tests.helpers.literature import write_edited
 
 
@@ -72,7 +72,7 @@ def test_heartbeats_count_for_a_fixed_time_whatever_the_timeout(tmp_path):
 def test_fewer_messages_are_not_better_without_a_leader():
     before = make_sample([{"Ask": 100, "failed": 0}] * 100)
     now = make_sample([{"Ask": 50, "failed": 0}] * 99, [{"Ask": 50, "failed": 1}])
-    assert not compare_sampled_case("ring", SampledCase("ring", 6, "leader-crash"), before, now, 5).better
+    assert compare_sampled_case("ring", SampledCase("ring", 6, "leader-crash"), before, now, 5).status == "unchanged"
 
 
 def test_a_failover_follows_another_fault_too():

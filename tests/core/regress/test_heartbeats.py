@@ -5,14 +5,19 @@ import re
 import pytest
 from msgspec.structs import replace
 
+from bench.engines.extremes.search import Election
 from bench.regress.baseline import read_baseline, write_baseline
-from bench.regress.exact_cases import CaseResult, Status
+from bench.regress.case_result import Status
+from bench.regress.exact_cases import WorstFound
+from bench.regress.judge import judge_case, withhold_praise
+from bench.regress.measurements import WorstMeasurement
 from bench.regress.output import list_slowest
-from bench.regress.sampled.samples import CountSample
-from bench.regress.sampled_checks import withhold_praise
+from bench.regress.sampled.cases import parse_case_name
+from bench.regress.sampled.samples import DOWNTIME, CountSample, make_sample
 from bench.trial.traffic_rule import Exposure, MeanTime, allow_rate
 from tests.helpers import raft_edits as edits
 from tests.helpers.gate import BASELINE, SmallGate
+from tests.helpers.gate_results import compare_sampled_case
 
 CRASH = "under leader-crash n=4"
 
@@ -24,6 +29,16 @@ def make_gate(tmp_path, monkeypatch, capsys):
         return lambda *edit, **options: gate(*edit, source=source, **options)
 
     return make_gate
+
+
+def judge_omega(name, before, now):
+    """Judge a case of `omega` whose trials all have the same counts."""
+    samples = (make_sample([counts] * 20) for counts in (before, now))
+    return compare_sampled_case("omega", parse_case_name("omega", name), *samples, limit=5)
+
+
+def judge_slower(name=f" {CRASH}"):
+    return judge_omega(name, {DOWNTIME: 3}, {DOWNTIME: 6})
 
 
 def test_a_slow_failover_is_not_better_and_its_repair_is_not_worse(make_gate):
@@ -73,10 +88,10 @@ def test_heartbeats_do_not_stop_a_worst_case(make_gate):
 
 
 def test_a_cheaper_worst_case_is_not_better_beside_a_slower_failover():
-    cheaper = CaseResult("mine worst found n=3", 6, before=22, algorithm="mine")
+    worst = WorstFound(6, Election((1, 2, 3)))
+    cheaper = judge_case(WorstMeasurement(name="omega worst found n=3", algorithm="omega", worst=worst, before=22))
     assert cheaper.status == Status.BETTER
-    slower = CaseResult(f"mine {CRASH}", 6, mean_before=6, algorithm="mine", slower="twice the downtime")
-    assert {it.status for it in withhold_praise([cheaper, slower])} == {Status.UNCHANGED}
+    assert {it.status for it in withhold_praise([cheaper, judge_slower()])} == {Status.UNCHANGED}
 
 
 def test_fewer_messages_under_loss_are_not_better_beside_a_slower_failover(make_gate):
@@ -121,9 +136,9 @@ def test_a_repaired_storm_asks_for_an_update_so_that_it_cannot_return(make_gate)
 
 
 def test_one_slower_case_does_not_hide_that_the_baseline_would_let_a_storm_return():
-    repaired = CaseResult(f"mine {CRASH}", 120, mean_before=195, algorithm="mine", saves_heartbeats=True)
-    slower = CaseResult(f"mine[timeout=1] {CRASH}", 6, mean_before=6, algorithm="mine", slower="a tenth more")
-    assert [it.name for it in withhold_praise([repaired, slower]) if it.saves_heartbeats] == [repaired.name]
+    repaired = judge_omega(f" {CRASH}", {"Alive": 195}, {"Alive": 120})
+    results = withhold_praise([repaired, judge_slower(f"[timeout=16] {CRASH}")])
+    assert [it.name for it in results if it.comparison.saves_heartbeats] == [repaired.name]
 
 
 def test_a_fail_names_the_users_own_settings_before_a_value_that_the_gate_made_up(make_gate):
@@ -135,8 +150,8 @@ def test_a_fail_names_the_users_own_settings_before_a_value_that_the_gate_made_u
 
 
 def test_a_longer_downtime_is_shown_with_the_users_own_settings():
-    own = CaseResult("mine under loss:0.3 n=6", 6, algorithm="mine", slower="twice the downtime")
-    made_up = replace(own, name=f"mine[timeout=16] {CRASH}", has_declared_parameters=False)
+    own = judge_slower(" under loss:0.3 n=6")
+    made_up = judge_slower(f"[timeout=16] {CRASH}")
     assert list_slowest([made_up, own]) == [own]
 
 

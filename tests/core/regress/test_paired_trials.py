@@ -7,12 +7,13 @@ import pytest
 
 from bench.errors import BadInputError
 from bench.regress.baseline import read_baseline
-from bench.regress.exact_cases import Status
+from bench.regress.case_result import Status
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.paired_comparison import Z_THRESHOLD, Direction, Pair, Pairs, z_score
 from bench.regress.sampled.samples import Measure, summarize
-from bench.regress.sampled_checks import compare_samples, compare_together, report_comparison
+from bench.regress.sampled_checks import compare_samples, compare_together
 from tests.helpers.gate import BASELINE, SmallGate
+from tests.helpers.gate_results import judge_comparison
 
 BID = "self.send(NEXT, Token(self.id))"
 CASE = "mine.py:LCR under none n=5"
@@ -26,13 +27,12 @@ def pair(before, now, first_seed=0):
 
 def judge(*cases, faults=()):
     """Return the status of each case, which is given as the messages of its trials before and now."""
-    comparisons = []
+    comparisons = {}
     for number, sides in enumerate(cases):
         case = SampledCase("ring", 6, faults[number] if faults else "none", seed=100 * number)
         before, now = (summarize(case, [{"Ask": it, "failed": 0} for it in side]) for side in sides)
-        comparisons.append(compare_samples("ring", case, before, now, limit=5))
-    compare_together(comparisons)
-    return [report_comparison(it).status for it in comparisons]
+        comparisons[case] = compare_samples(case, before, now, limit=5)
+    return [judge_comparison("ring", it).status for it in compare_together(comparisons).values()]
 
 
 def draw(rng, factor=1.0):

@@ -11,9 +11,11 @@ from algorithms import ALGORITHMS
 from bench import BadInputError
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.regress.baseline import Baseline, algorithm_label, read_baseline, write_baseline
-from bench.regress.exact_cases import CaseResult, make_case_scenario, make_cases
+from bench.regress.exact_cases import make_case_scenario, make_cases
 from bench.regress.exact_checks import check_bounds, check_mean
 from bench.regress.growth import fit_growth
+from bench.regress.judge import judge_case
+from bench.regress.measurements import GoneCase
 from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.regress.oracle.theorem_check import Runner, check_trial, max_messages
 from bench.regress.output import (
@@ -28,9 +30,9 @@ from bench.regress.sampled.cases import SAMPLED_FAULTS, SampledCase, parse_case_
 from bench.regress.sampled.grid import list_cases
 from bench.regress.sampled.mean_comparison import compare_means, select_decisive, z_threshold
 from bench.regress.sampled.samples import MIN_TRIALS, CountSample, Mean, make_sample, simulate_trials
-from bench.regress.sampled_checks import compare_sampled_case
 from bench.regress.show_side_by_side import format_side_by_side
 from bench.trial.faults.catalogue import FAULTS
+from tests.helpers.gate_results import compare_sampled_case, judge_count
 
 # -- what it says ----------------------------------------------------------------------------------------------------
 
@@ -44,16 +46,16 @@ def test_an_election_is_shown_also_if_git_has_no_earlier_version(tmp_path: Path)
 
 def test_every_case_is_counted_once_and_only_worse_ones_fail(tmp_path: Path) -> None:
     passing = [
-        CaseResult("ring one n=4", 4, before=8),
-        CaseResult("ring one n=5", 10, before=10),
-        CaseResult("ring one n=6", 12),
-        CaseResult("ring one n=7", None, before=14),
-        CaseResult("ring mean n=16", 99, varies=True),
+        judge_count("ring one n=4", 4, before=8),
+        judge_count("ring one n=5", 10, before=10),
+        judge_count("ring one n=6", 12),
+        judge_case(GoneCase(name="ring one n=7", before=14)),
+        judge_count("ring mean n=16", 99, varies=True),
     ]
     assert judge_cases(passing) == "PASS"
-    stalled = CaseResult("ring one n=8", 16, before=16, invalid="the machine stalled")
+    stalled = judge_count("ring one n=8", 16, before=16, stall="the machine stalled")
     assert judge_cases([*passing, stalled]) == "INCONCLUSIVE"
-    failing = [CaseResult("ring all n=4", 12, before=8), CaseResult("ring all n=5", 12, ["wrong"], before=8)]
+    failing = [judge_count("ring all n=4", 12, before=8), judge_count("ring all n=5", 12, ["wrong"], before=8)]
     assert judge_cases([stalled, *failing]) == "FAIL"
     totals = "7 cases: 1 broken, 1 worse, 1 invalid, 1 better, 1 unchanged, 1 new, 1 gone"
     assert format_totals([*passing, stalled, *failing]) == totals
@@ -64,8 +66,8 @@ def test_every_case_is_counted_once_and_only_worse_ones_fail(tmp_path: Path) -> 
 def test_the_summary_lists_the_smallest_failures_on_a_new_line(tmp_path: Path) -> None:
     summary = tmp_path / "summary.md"
     summary.write_text("an earlier step")
-    worse = [CaseResult(f"ring all n={n}", n**3, before=2 * n, algorithm="ring") for n in range(30, 1, -1)]
-    write_gate_summary(summary, [*worse, CaseResult("ring one n=4", 4, before=8)])
+    worse = [judge_count(f"ring all n={n}", n**3, before=2 * n, algorithm="ring") for n in range(30, 1, -1)]
+    write_gate_summary(summary, [*worse, judge_count("ring one n=4", 4, before=8)])
     earlier, head, first, *_ = summary.read_text(encoding="utf-8").split("\n\n")
     assert (earlier, head) == ("an earlier step", "❌ Message counts in 30 cases: 29 worse, 1 better")
     assert first == "Start with ring all n=2: 4 -> 8, +100.0 %"
@@ -80,7 +82,7 @@ def test_a_case_of_a_recovery_can_be_shown(tmp_path: Path) -> None:
 
 
 def test_junit_is_well_formed_whatever_an_exception_says(tmp_path: Path) -> None:
-    wrong = CaseResult("x n=2", 1, ["\x1b[31mred & <b>\x00\ud800\x1b[0m\nnext"])
+    wrong = judge_count("x n=2", 1, ["\x1b[31mred & <b>\x00\ud800\x1b[0m\nnext"])
     write_gate_junit(tmp_path / "gate.xml", [wrong])
     (failure,) = ElementTree.parse(tmp_path / "gate.xml").iter("failure")
     assert failure.text == "\\x1b[31mred & <b>\\x00\\ud800\\x1b[0m\nnext"
@@ -104,7 +106,7 @@ def test_a_baseline_is_never_written_with_less_in_it_unless_a_copy_is_kept(tmp_p
 
 
 def test_a_baseline_that_is_too_high_is_named(capsys: pytest.CaptureFixture[str]) -> None:
-    print_baseline_gaps(Path("b.json"), Baseline(), {}, [CaseResult("ring all n=4", 8, before=99)])
+    print_baseline_gaps(Path("b.json"), Baseline(), {}, [judge_count("ring all n=4", 8, before=99)])
     assert "b.json is out of date in 1 case: 1 better" in capsys.readouterr().out
 
 
@@ -187,7 +189,7 @@ def test_the_total_decides_and_causes_only_explain(counts: dict[str, int], statu
     assert result.status == status
     assert "e+" not in describe_case(result)
     if "Won after a time-out" in counts:
-        assert str(result.increase) == "Won: 128 sent, 64 in the baseline, +100.0 %, mostly in response to Ask"
+        assert str(result.move.increase) == "Won: 128 sent, 64 in the baseline, +100.0 %, mostly in response to Ask"
 
 
 def test_a_renamed_type_is_not_worse_by_noise() -> None:
@@ -230,7 +232,7 @@ def test_a_wrong_mean_is_seen() -> None:
 def test_growth_is_that_of_the_closed_form() -> None:
     cases = [(name, it) for name, it in make_cases("ring") if it.n < 64]
     counts = [
-        CaseResult(name, check_trial(CheckedSimulator(), it).row.messages, algorithm="ring", when="x")
+        judge_count(name, check_trial(CheckedSimulator(), it).row.messages, algorithm="ring", when="x")
         for name, it in cases
     ]
     growths = {growth.series: growth for growth in fit_growth(counts)}

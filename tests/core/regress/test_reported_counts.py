@@ -11,23 +11,23 @@ from bench.engines.extremes.search import Election, count_messages
 from bench.regress import complexity_limits, output
 from bench.regress.baseline import Baseline
 from bench.regress.election_table import list_rows, summarize_entries
-from bench.regress.exact_cases import CaseResult, WorstFound, make_case_scenario
+from bench.regress.exact_cases import WorstFound, make_case_scenario
 from bench.regress.exact_checks import check_case, compare_with_bounds
-from bench.regress.gate import compare_case
+from bench.regress.gate import compare_case, find_missing_cases
 from bench.regress.growth import fit_growth
 from bench.regress.history.commits import Commit
 from bench.regress.history.measure import Change, Step, count_shown
 from bench.regress.history.output import list_notes
-from bench.regress.main import find_missing_cases
-from bench.regress.renewal import add_entry
+from bench.regress.judge import judge_case
+from bench.regress.measurements import Trials, WorstMeasurement
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.mean_comparison import MeanChange
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import SIZE, UNFINISHED, CountSample, make_sample
-from bench.regress.sampled_checks import compare_sampled_case
 from bench.regress.show_side_by_side import truncate
 from bench.regress.worst_cases import WorstCaseJob, check_worst_case, check_worst_cases
 from tests import ROOT
+from tests.helpers.gate_results import compare_sampled_case, judge_count
 
 
 def sample_of(*asks, **fields):
@@ -78,13 +78,13 @@ def test_a_stopped_election_has_no_count_beside_a_theorem_or_a_budget(monkeypatc
     exact = check_case(" all n=8", replace(make_case_scenario("ring", 8), limit=20))
     monkeypatch.setattr(complexity_limits, "MAX_TRIAL_EVENTS", 10)
     budget = next(complexity_limits.check_scaling("ring", complexity_limits.parse_budget("1")))
-    assert [output.case_as_json(it)["messages"] for it in (exact, budget)] == [None, None]
+    assert [output.case_as_json(judge_case(it))["messages"] for it in (exact, budget)] == [None, None]
     assert budget.wrong[0].endswith("stopped before the election ended")
 
 
 def test_no_growth_is_fitted_to_a_limit():
-    stopped = CaseResult("", 900, algorithm="ring", when="any", is_stopped=True)
-    assert fit_growth([replace(stopped, name=f"ring worst found n={n}") for n in (4, 5, 6, 8, 11)]) == []
+    names = [f"ring worst found n={n}" for n in (4, 5, 6, 8, 11)]
+    assert fit_growth([judge_count(it, 900, algorithm="ring", when="any", is_stopped=True) for it in names]) == []
 
 
 @pytest.mark.parametrize(
@@ -119,21 +119,21 @@ def check_worst(algorithm, stored, search):
 
 def test_a_worst_case_shows_its_count_although_that_decides_nothing():
     first = WorstFound(1, Election((1, 2, 3, 4)))
-    repeated, searched = (check_worst("itai_rodeh", first, search).worst for search in (False, True))
+    repeated, searched = (check_worst("itai_rodeh", first, search).measured.worst for search in (False, True))
     assert searched.messages > repeated.messages
     for stored, search, remark in (
         (replace(searched, messages=searched.messages - 1), False, "within noise"),
         (repeated, True, "found by a new search"),
     ):
         result = check_worst("itai_rodeh", stored, search)
-        assert (result.status, result.messages, result.changes) == ("unchanged", searched.messages, [])
+        assert (result.status, result.count.now, result.move.reasons) == ("unchanged", searched.messages, [])
         assert [row.now for row in list_rows("itai_rodeh", [result])] == [f"{searched.messages} ({remark})"]
 
 
 def test_a_rise_that_needs_equal_link_delays_is_no_noise():
     stored = WorstFound(600, Election(tuple(range(1, 12)), latency="1ms"))
     result = check_worst_case(WorstCaseJob("zookeeper_fle", {" worst found n=11": stored}, False), "all", 11)
-    assert (result.messages, result.status) == (680, "worse")
+    assert (result.worst.messages, judge_case(result).status) == (680, "worse")
 
 
 def test_a_stopped_worst_case_does_not_count_heartbeats():
@@ -164,25 +164,28 @@ def test_a_case_that_is_gone_keeps_its_count_and_is_no_passed_test(tmp_path):
 
 def test_heartbeats_are_shown_with_the_time_in_which_they_were_counted():
     result = compare(sample_of(80, window=0.008), sample_of(80, window=0.008), "omega")
-    add_entry(result, sample_of(160, window=0.016))
+    renewed = Trials(result.comparison.case, sample_of(160, window=0.016))
+    result = judge_case(replace(result.measured, renewed=renewed))
     (row,) = list_rows("omega", [result])
     assert (row.election, row.before, row.now) == ("first election, in 8 δ", "80", "80")
 
-    step = Step(Commit("c0", "c0", "", ""), None, Change.FIRST, cases=[replace(result, name="under none n=16")])
+    unlabelled = judge_case(replace(result.measured, name="under none n=16"))
+    step = Step(Commit("c0", "c0", "", ""), None, Change.FIRST, cases=[unlabelled])
     assert list(list_notes([step, step], verbose=False)) == ["from c0, the counts are heartbeats in 8 δ"]
 
 
 def test_a_history_has_no_count_of_failed_or_stopped_elections():
-    failed = CaseResult("algorithm under none n=16", 3, sample=make_sample([{"Ask": 3, "failed": 1}]))
-    stopped = CaseResult("algorithm worst found n=16", 900, worst=WorstFound(900, Election(())), is_stopped=True)
-    assert count_shown("ring", [failed, stopped]) == {}
+    sample = make_sample([{"Ask": 3, "failed": 1}])
+    failed = compare_sampled_case("algorithm", SampledCase("ring", 16, "none"), sample, sample, 5)
+    stopped = WorstMeasurement(name="algorithm worst found n=16", worst=WorstFound(900, Election(())), is_stopped=True)
+    assert count_shown("ring", [failed, judge_case(stopped)]) == {}
 
 
 def test_an_election_that_raises_has_no_count_and_the_larger_ones_are_not_gone(tmp_path):
     source = (ROOT / "bench/docs/programs/lcr.py").read_text()
     (tmp_path / "lcr.py").write_text(source.replace("self.elect(self.id)", "raise KeyError"))
     name = f"{tmp_path}/lcr.py:LCR"
-    (broken,) = check_worst_cases(WorstCaseJob(name, {}, search=False))
+    (broken,) = map(judge_case, check_worst_cases(WorstCaseJob(name, {}, search=False)))
     assert output.case_as_json(broken)["messages"] is None
-    stored = Baseline({"lcr worst found n=8": broken.worst, "lcr under none n=4": CountSample(1, {}, 0)})
+    stored = Baseline({"lcr worst found n=8": broken.measured.worst, "lcr under none n=4": CountSample(1, {}, 0)})
     assert [it.name for it in find_missing_cases(stored, {name: "lcr"}, [broken])] == ["lcr under none n=4"]

@@ -4,12 +4,13 @@ import msgspec
 import pytest
 
 from bench.engines.simulate.run_trial import Simulate
-from bench.regress.exact_cases import CaseResult, count_by_kind, make_case_scenario
+from bench.regress.exact_cases import count_by_kind, make_case_scenario
 from bench.regress.oracle.stalls import StalledError
 from bench.regress.oracle.theorem_check import MODEL_ATTEMPTS, check_trial
 from bench.regress.process_parity import EnginePool, repeat_on_processes
 from bench.trial.execution_record import Execution
 from bench.trial.scenario import Scenario
+from tests.helpers.gate_results import judge_count
 
 # So long that no test machine is late by that much
 SCENARIO = make_case_scenario("chang_roberts", 5, delta=100.0, latency="1ms")
@@ -48,4 +49,4 @@ def test_nothing_but_stalls_makes_a_case_invalid() -> None:
         repeat_on_processes(Stalling(MODEL_ATTEMPTS), SCENARIO, counts)
     engines = EnginePool()
     engines.free.put(Stalling(MODEL_ATTEMPTS))
-    assert engines.check((SCENARIO, CaseResult("chang_roberts all n=5", counts.total()))).status == "invalid"
+    assert engines.check((SCENARIO, judge_count("chang_roberts all n=5", counts.total()))).status == "invalid"

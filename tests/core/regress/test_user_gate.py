@@ -152,7 +152,7 @@ def test_which_classes_can_be_told_apart(count: str, declared: str, is_faster: b
 
 @pytest.mark.parametrize(("bound", "fails"), [("2mD", False), ("≤ mD", True), ("3mD", True)])
 def test_a_bound_in_links_and_diameter_is_enforced(tmp_path: Path, bound: str, fails: bool) -> None:
-    assert any(it.fails for it in check_bounds(write_flood_max(tmp_path / "mine.py", bound))) == fails
+    assert any(it.wrong for it in check_bounds(write_flood_max(tmp_path / "mine.py", bound))) == fails
 
 
 def test_a_class_that_cannot_be_checked_is_named(tmp_path: Path) -> None:

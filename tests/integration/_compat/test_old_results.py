@@ -9,7 +9,6 @@ import pytest
 from msgspec.structs import replace
 
 from bench.engines.base.interface import Settings
-from bench.regress.exact_cases import CaseResult
 from bench.runs.engine_registry import get_engine
 from bench.trial.events import Event
 from bench.verify.options import VerifyOptions
@@ -54,10 +53,21 @@ def test_making_a_manifest_starts_no_run(tmp_path):
 def test_a_baseline_keeps_the_counts_of_other_algorithms(tmp_path):
     path = tmp_path / "baseline.json"
     before = {"bully all n=3": 9, "ring all n=2": 4}
-    old("checks.regress:write_baseline")(path, [CaseResult("bully all n=2", 3)], before, ("bully",))
+    old("checks.regress:write_baseline")(path, [old("checks.cases:CaseResult")("bully all n=2", 3)], before, ("bully",))
     after = {"bully all n=2": 3, "ring all n=2": 4}
     assert json.loads(path.read_text()) == old("checks.regress:find_known")(str(path), ("bully",), False) == after
     assert old("checks.renewal:find_worse")({"a": 4, "b": 3}, counts={"a": 5, "b": 3}) == ["a: 4 -> 5, +25.0 %"]
+
+
+def test_a_case_has_its_old_fields_and_can_be_described():
+    describe = old("checks.regress:describe")
+    made = old("checks.regress:Result")("ring all n=4", 12, before=8)
+    assert (made.messages, made.before, made.has_grown, made.fails) == (12, 8, True, True)
+    assert describe(made) == "WORSE ring all n=4: 8 -> 12, +50.0 %"
+    checked = next(old("checks.case_checks:check_heartbeats")("omega"))
+    assert (checked.messages, checked.wrong, checked.varies, checked.worse) == (200, [], False, [])
+    compared = old("checks.gate:compare_case")(checked, "omega", "omega", {"omega heartbeats n=5": 100})
+    assert describe(compared) == "WORSE omega heartbeats n=5: 100 -> 200, +100.0 %"
 
 
 def test_verify_returns_exit_codes(tmp_path):

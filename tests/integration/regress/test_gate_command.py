@@ -14,7 +14,7 @@ import pytest
 from bench.regress import main as regress
 from bench.regress import sampled_gate
 from bench.regress.baseline import Baseline, read_baseline, write_baseline
-from bench.regress.exact_cases import CaseResult, make_cases
+from bench.regress.exact_cases import make_cases
 from bench.regress.exact_checks import check_heartbeats
 from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.regress.oracle.theorem_check import check_trial
@@ -24,6 +24,7 @@ from bench.regress.sampled.samples import CountSample
 from bench.regress.show_side_by_side import format_side_by_side
 from tests import ROOT
 from tests.helpers.commands import bench, run_command
+from tests.helpers.gate_results import judge_count
 from tests.helpers.needs import need
 
 
@@ -96,7 +97,7 @@ def test_without_a_baseline_it_fails_in_ci_alone(tmp_path: Path, capsys: pytest.
     assert "there is no file 'results/baseline.json'; --update writes one" in refused.stderr
     assert list(tmp_path.iterdir()) == []
     regress.check_baseline(Path("none.json"), Baseline(), {"omega": "omega"}, must_fit=False)
-    print_baseline_gaps(Path("none.json"), Baseline(), {}, [CaseResult("omega heartbeats n=5", 200)])
+    print_baseline_gaps(Path("none.json"), Baseline(), {}, [judge_count("omega heartbeats n=5", 200)])
     assert capsys.readouterr().out.startswith("none.json is out of date in 1 case: 1 new")
 
 

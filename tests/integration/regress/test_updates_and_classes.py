@@ -58,7 +58,7 @@ def test_a_quadratic_algorithm_cannot_claim_n_log_n(tmp_path: Path) -> None:
 )
 def test_a_class_in_links_and_diameter_is_enforced(tmp_path: Path, declared: str, series: str, fails: bool) -> None:
     results = {it.name: it for it in check_scaling(write_flood_max(tmp_path / "mine.py", declared))}
-    assert results[f" within {declared} {series} n=64"].fails == fails
+    assert bool(results[f" within {declared} {series} n=64"].wrong) == fails
 
 
 @parametrize(
@@ -83,8 +83,8 @@ def test_a_message_that_only_a_large_parameter_causes_fails(tmp_path: Path) -> N
     jobs = [job for job in sampled.jobs if job.case.parameters]
     failed, *_ = (it for job in jobs for it in sampled.judge(job, job.run()) if it.fails)
     assert failed.name.startswith("lamport[clock=random:100]")
-    assert failed.increase
-    assert failed.increase.kind == "Coordinator"
+    assert failed.move.increase
+    assert failed.move.increase.kind == "Coordinator"
 
 
 def test_an_accepted_update_passes_in_every_output(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -8,6 +8,7 @@ from bench.regress import worst_cases
 from bench.regress.complexity_limits import parse_budget
 from bench.regress.election_table import list_rows
 from bench.regress.gate import compare_case
+from bench.regress.judge import judge_case
 from bench.regress.worst_cases import WorstCaseJob, check_worst_case, check_worst_cases
 from tests import ROOT
 
@@ -46,7 +47,7 @@ def check(algorithm, before=(), budget=None, search=False):
 
 def test_a_budget_fails_on_ids_that_are_neither_sorted_nor_random():
     *_, result = check("franklin", budget=parse_budget("1.25 n log n + 6n - 1"))
-    assert (result.n, result.messages, result.fails) == (16, 176, True)
+    assert (result.n, result.messages, bool(result.wrong)) == (16, 176, True)
     assert re.search(r"--ids (\d+,){15}\d+ ", result.rerun)
 
 
@@ -83,4 +84,4 @@ def test_another_search_or_another_schedule_changes_nothing():
     again = check("echo_extinction", before, search=True)
     assert [result.worst for result in again] == [result.worst for result in before]
     reordered = check("tests.tools.mutants.orders:Reversed_echo_extinction", before)
-    assert {result.status for result in again + reordered} == {"unchanged"}
+    assert {judge_case(result).status for result in again + reordered} == {"unchanged"}

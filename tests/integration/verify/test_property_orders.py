@@ -92,7 +92,7 @@ def test_the_gate_has_cases_with_ties_and_without():
     ],
 )
 def test_the_gate_needs_no_baseline_to_find_them(name, failing):
-    found = [it.name for it in check_bounds(f"{HOME}:{name}") if it.fails and it.n == 5]
+    found = [it.name for it in check_bounds(f"{HOME}:{name}") if it.wrong and it.n == 5]
     assert found == [f" within bounds all{words} n=5" for words in failing]
 
 

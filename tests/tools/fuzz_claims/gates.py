@@ -13,11 +13,12 @@ from xml.etree import ElementTree
 
 from bench.regress import main as regress
 from bench.regress.baseline import Entry, write_baseline
-from bench.regress.exact_cases import CaseResult
+from bench.regress.case_result import CaseResult
 from bench.regress.gate import compare_case
+from bench.regress.measurements import ExactMeasurement
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.samples import CountSample, Mean
-from bench.regress.sampled_checks import compare_sampled_case
+from tests.helpers.gate_results import compare_sampled_case
 from tests.tools.fuzz_claims.places import stands_for
 
 NAMES = ("bully", "ring", "raft")
@@ -123,8 +124,8 @@ def run_cases(gate: Gate, known: dict[str, Entry]) -> Iterator[CaseResult]:
             continue
         wrong = [ERROR] if case.is_wrong else []
         name = case.name.removeprefix(case.algorithm)
-        result = CaseResult(name, case.now, wrong, proven=False, when="an election")
-        yield compare_case(result, case.algorithm, case.algorithm, known)
+        measured = ExactMeasurement(name=name, messages=case.now, wrong=wrong, proven=False, when="an election")
+        yield compare_case(measured, case.algorithm, case.algorithm, known)
 
 
 def hear(gate: Gate, folder: Path) -> Said:

@@ -11,7 +11,6 @@ from unittest.mock import patch
 from algorithms.model import Periodic
 from bench.regress import gate
 from bench.regress.baseline import IDENTITY_SUFFIX, Identity
-from bench.regress.baseline_update import collect_entries
 from bench.regress.renewal import renew_entries
 from bench.trial.row import SCHEMA
 from bench.trial.scenario import find_algorithm
@@ -70,8 +69,8 @@ def record(algorithm):
     """Return the baseline of an algorithm without an edit."""
     edit = Edit(algorithm)
     results = run_edit(edit, {}, search=True)
-    renew_entries({edit.name: LABEL}, {}, results, renews_all=True)
-    return collect_entries(results) | {LABEL + IDENTITY_SUFFIX: Identity((), schema=SCHEMA)}
+    _, entries = renew_entries({edit.name: LABEL}, {}, results, renews_all=True)
+    return entries | {LABEL + IDENTITY_SUFFIX: Identity((), schema=SCHEMA)}
 
 
 def run_edit(edit, known, search=False):

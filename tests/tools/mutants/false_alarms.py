@@ -23,7 +23,7 @@ MAX_ALARM_RATE = 0.01
 def gate_edit(job):
     """Return the failures of an edit, and its samples by the name of their case."""
     results = run_edit(*job)
-    samples = {it.name: it.sample for it in results if it.sample_before}
+    samples = {it.name: it.count.sample for it in results if it.sample_before}
     return [describe_case(it) for it in results if it.fails], samples
 
 

@@ -22,6 +22,7 @@ from bench._support.host.worker_pool import map_in_order
 from bench.regress import gate
 from bench.regress.baseline import algorithm_label, read_baseline
 from bench.regress.exact_checks import check_cases
+from bench.regress.judge import judge_case
 from bench.regress.output import describe_case
 from bench.regress.sampled_gate import SampledGate, SampleJob
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
@@ -211,7 +212,8 @@ def judge(plant):
         for result in gate.judge_samples({name: sampled}, jobs, map(SampleJob.run, jobs)):
             if result.fails:
                 return describe_case(result)
-        for result in check_worst_cases(WorstCaseJob(name, gate.stored_worst_cases(plant.algorithm, known), False)):
+        worst = WorstCaseJob(name, gate.stored_worst_cases(plant.algorithm, known), search=False)
+        for result in map(judge_case, check_worst_cases(worst)):
             if result.fails:
                 return describe_case(result)
     return ""

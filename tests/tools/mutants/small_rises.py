@@ -15,7 +15,8 @@ PERCENTS = (3, 10, 30)
 def gate_edit(job):
     """Return whether an edit fails the gate, and by which fraction its cases send more on average."""
     results = run_edit(*job)
-    means = [(it.mean_before, it.messages) for it in results if it.mean_before and not it.is_stopped]
+    counts = [it.count for it in results if it.comparison]
+    means = [(it.before, it.now) for it in counts if it.before and not it.is_stopped]
     return any(it.fails for it in results), fmean(now / before for before, now in means) - 1
 
 

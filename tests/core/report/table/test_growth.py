@@ -7,12 +7,12 @@ import pandas as pd
 import pytest
 
 from bench.regress.election_table import fit
-from bench.regress.exact_cases import CaseResult
 from bench.regress.growth import fit_growth
 from bench.regress.sampled.samples import CountSample, Mean
 from bench.report.data.conditions import Conditions
 from bench.report.data.grouping import Variant
 from bench.report.table.growth import describe_growth
+from tests.helpers.gate_results import judge_count
 
 RUNS = 40
 LCR_MEANS = {5: 16, 8: 30, 16: 70, 32: 162}
@@ -61,5 +61,5 @@ def test_the_gate_has_the_same_rule(noise, expected):
 
 @pytest.mark.parametrize(("varies", "expected"), [(False, "near n log n"), (True, "")])
 def test_single_elections_of_the_gate_have_a_class_only_if_their_counts_are_fixed(varies, expected):
-    cases = [CaseResult(f" one n={n}", it, algorithm="ring", when="x", varies=varies) for n, it in LCR_MEANS.items()]
+    cases = [judge_count(f" one n={n}", it, algorithm="ring", when="x", varies=varies) for n, it in LCR_MEANS.items()]
     assert [growth.description for growth in fit_growth(cases)] == [expected]

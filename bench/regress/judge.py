@@ -1,0 +1,308 @@
+"""Judge what was measured of a case. No other module decides a status, or the reasons for it."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import assert_never
+
+from msgspec.structs import replace
+
+from bench.regress.case_result import CaseResult, Count, Move, Status, Violation
+from bench.regress.measurements import (
+    ExactMeasurement,
+    GoneCase,
+    LeftOutCase,
+    Measurement,
+    SampledMeasurement,
+    Trials,
+    WorstMeasurement,
+)
+from bench.regress.root_cause import explain_rise
+from bench.regress.sampled.cases import list_periodic_kinds
+from bench.regress.sampled.defects import describe_defect, find_rerun
+from bench.regress.sampled.mean_comparison import format_percent_change
+from bench.regress.sampled.message_attribution import SPLIT_BRAIN
+from bench.regress.sampled.new_samples import LeftOut
+from bench.regress.sampled.paired_comparison import Direction
+from bench.regress.sampled.samples import Measure
+from bench.regress.sampled.traffic import count_shown
+from bench.regress.sampled_checks import Comparison
+
+NEVER_ELECTS = "no election succeeds"
+NOISE = "within noise"
+SLOWER_ELSEWHERE = "but another case is slower"
+
+
+def judge_case(measured: Measurement, is_slower: bool = False) -> CaseResult:
+    """Return the verdict on a case.
+
+    If its algorithm `is_slower` in any case, no sampled or worst case is better: a node that
+    hesitates to stand for election also saves the needless ones under packet loss.
+    """
+    match measured:
+        case ExactMeasurement():
+            return _judge_exact(measured)
+        case WorstMeasurement():
+            return _judge_worst(measured, is_slower)
+        case SampledMeasurement():
+            return _judge_sampled(measured, is_slower)
+        case LeftOutCase():
+            return CaseResult(measured, Status.LEFT_OUT, left_out=measured.reason)
+        case GoneCase():
+            return CaseResult(measured, Status.GONE, Count(before=measured.before))
+        case _:
+            assert_never(measured)
+
+
+def withhold_praise(results: Iterable[CaseResult]) -> Iterator[CaseResult]:
+    """Yield the results, and the better ones last, once it is known which algorithms are slower."""
+    slower = set[str]()
+    improved = list[CaseResult]()
+    for result in results:
+        if result.slower:
+            slower.add(result.algorithm)
+        if result.status == Status.BETTER:
+            improved.append(result)
+        else:
+            yield result
+    for result in improved:
+        yield judge_case(result.measured, is_slower=result.algorithm in slower)
+
+
+def can_accept(results: Iterable[CaseResult]) -> bool:
+    """Return whether `--because` may accept all cases that fail."""
+    return all(it.violation.is_recordable for it in results if it.fails and it.violation)
+
+
+def accept_failures(results: Sequence[CaseResult], because: str | None) -> list[CaseResult]:
+    """Return the results with each failure accepted for a reason, unless one of them cannot be."""
+    if not because or not can_accept(results):
+        return list(results)
+    return [
+        replace(it, status=Status.ACCEPTED, because=because) if it.fails else it for it in results
+    ]
+
+
+def _choose_status(violation: Violation | None, move: Move, otherwise: Status) -> Status:
+    """Return the status with which a case fails, or `otherwise` if it passes."""
+    if violation:
+        return Status.BROKEN
+    return Status.WORSE if move.is_rise else otherwise
+
+
+def _describe_stop(count: Count) -> list[str]:
+    remark = f" ({count.remark})" if count.remark else ""
+    return [f"stopped after {count.now:,} messages{remark}, {count.before:,.15g} in the baseline"]
+
+
+# -- exact and worst cases -----------------------------------------------------------------------
+
+
+def _judge_exact(measured: ExactMeasurement) -> CaseResult:
+    count = Count(measured.messages, measured.before, is_stopped=measured.is_stopped)
+    rise = _compute_rise(count)
+    violation = None
+    # A count that now varies is no defect if it never exceeds the old one
+    if measured.lapse and count.before is not None and (count.now is None or rise > 0):
+        violation = Violation([measured.lapse], measured.rerun, is_recordable=True)
+    elif measured.wrong:
+        violation = Violation(measured.wrong, measured.rerun, measured.increase)
+
+    if measured.stall:
+        passing = Status.INVALID
+    elif rise < 0:
+        passing = Status.BETTER
+    elif measured.correction:
+        passing = Status.NOT_COMPARED
+    elif count.before is not None:
+        passing = Status.UNCHANGED
+    else:
+        passing = Status.WITHIN_LIMITS if measured.varies else Status.NEW
+    move = replace(_describe_rise(count, rise), increase=measured.increase)
+    return CaseResult(
+        measured,
+        _choose_status(violation, move, passing),
+        count,
+        move,
+        violation,
+        invalid=measured.stall,
+        not_compared=measured.correction,
+    )
+
+
+def _judge_worst(measured: WorstMeasurement, is_slower: bool) -> CaseResult:
+    violation = Violation(measured.wrong, measured.rerun) if measured.wrong else None
+    count = Count(measured.worst.messages, measured.before, is_stopped=measured.is_stopped)
+    excuse = _excuse_worst(measured)
+    rise = 0 if excuse else _compute_rise(count)
+    if rise < 0 and is_slower:
+        excuse = SLOWER_ELSEWHERE
+    count = replace(count, remark=excuse)
+
+    if count.before is None:
+        passing = Status.NEW
+    elif rise < 0 and not is_slower:
+        passing = Status.BETTER
+    else:
+        passing = Status.UNCHANGED
+    move = _describe_rise(count, rise)
+    return CaseResult(measured, _choose_status(violation, move, passing), count, move, violation)
+
+
+def _excuse_worst(measured: WorstMeasurement) -> str | None:
+    """Say why the difference between a worst case and the baseline's decides nothing, if so."""
+    before, repeated = measured.before, measured.repeated
+    if before is None or repeated is None:
+        return None
+    has_grown = repeated > before and not measured.differs_by_chance
+    # The old code may have had that election, too
+    if measured.worst.messages > max(before, repeated) and not has_grown:
+        return "found by a new search"
+    return NOISE if measured.differs_by_chance else None
+
+
+def _compute_rise(count: Count) -> float:
+    """Return by how many messages a count exceeds the baseline's; 0 if either is missing."""
+    if count.before is None or count.now is None:
+        return 0
+    return count.now - count.before
+
+
+def _describe_rise(count: Count, rise: float) -> Move:
+    """Describe a count that has risen by `rise` messages, which is negative for a fall."""
+    if count.before is None:
+        return Move()
+    if count.is_stopped:
+        return Move(_describe_stop(count), is_rise=rise > 0)
+    if not rise:
+        return Move()
+    change = format_percent_change(count.before, count.before + rise)
+    return Move([f"{count.before} -> {count.now}{change}"], is_rise=rise > 0)
+
+
+# -- sampled cases -------------------------------------------------------------------------------
+
+
+def _judge_sampled(measured: SampledMeasurement, is_slower: bool) -> CaseResult:
+    violation = _find_violation(measured)
+    compared = measured.comparison
+    if compared is None:
+        sample = measured.trials.sample
+        count = Count(count_shown(measured.trials.case.algorithm, sample), sample=sample)
+        status = Status.BROKEN if violation else Status.NEW
+        return CaseResult(measured, status, count, violation=violation)
+
+    if stopped_after := _count_until_stop(compared):
+        count, move = _describe_stopped(measured, compared, stopped_after)
+    else:
+        move = _describe_move(compared, is_slower)
+        count = _make_count(compared, _explain_difference(measured, compared, is_slower))
+    left_out = measured.renewed.reason if isinstance(measured.renewed, LeftOut) else None
+    if left_out and not move.is_rise:
+        lost = f"it can no longer be measured: {left_out}"
+        move = Move([lost], is_rise=True, measure=Measure.FAILED)
+
+    not_compared = _explain_not_compared(compared)
+    if move.reasons:
+        passing = Status.BETTER
+    else:
+        passing = Status.NOT_COMPARED if not_compared else Status.UNCHANGED
+    status = _choose_status(violation, move, passing)
+    return CaseResult(
+        measured, status, count, move, violation, not_compared=not_compared, left_out=left_out
+    )
+
+
+def _find_violation(measured: SampledMeasurement) -> Violation | None:
+    """Describe the defects that no known failure excuses; those of the latest trials with any."""
+    for trials in reversed(measured.all_trials):
+        known = trials.known_failures - {SPLIT_BRAIN}
+        # A record excuses no new case in which every election fails
+        if measured.comparison is None and trials.sample.failed == 1:
+            known = frozenset()
+        if defects := [it for it in trials.sample.defects if it not in known]:
+            return _describe_defects(trials, defects)
+    return None
+
+
+def _describe_defects(trials: Trials, defects: Sequence[str]) -> Violation:
+    defects = sorted(defects, key=lambda defect: defect != SPLIT_BRAIN)
+    return Violation(
+        [describe_defect(trials.case, trials.sample, defect) for defect in defects],
+        find_rerun(trials.case, defects[0], trials.sample.defects[defects[0]]),
+        is_recordable=SPLIT_BRAIN not in defects,
+    )
+
+
+def _count_until_stop(compared: Comparison) -> int:
+    """Return after how many messages a limit stopped the elections that make a case worse, or 0."""
+    now = compared.now
+    if now.storm:
+        return now.storm
+    fails_more = Measure.FAILED in compared.select(Direction.RISE)
+    return now.stopped_after if fails_more and now.fails_only_at_limit else 0
+
+
+def _describe_stopped(
+    measured: SampledMeasurement, compared: Comparison, messages: int
+) -> tuple[Count, Move]:
+    """Describe a case that is worse because elections were stopped after so many `messages`."""
+    algorithm = compared.case.algorithm
+    before = count_shown(algorithm, compared.before)
+    renewed = measured.renewed
+    if isinstance(renewed, Trials) and renewed.sample.unfinished < renewed.sample.trials:
+        # `--update` has run it without that limit, so its real count is known
+        count = Count(count_shown(algorithm, renewed.sample), before, renewed.sample)
+        reasons = [f"stopped after {messages:,} messages"]
+    else:
+        remark = "with heartbeats" if list_periodic_kinds(algorithm) else None
+        count = Count(messages, before, compared.now, is_stopped=True, remark=remark)
+        reasons = _describe_stop(count)
+    return count, Move(reasons, is_rise=True, together=compared.describe_group())
+
+
+def _make_count(compared: Comparison, remark: str | None) -> Count:
+    algorithm = compared.case.algorithm
+    now = count_shown(algorithm, compared.now)
+    return Count(now, count_shown(algorithm, compared.before), compared.now, remark=remark)
+
+
+def _describe_move(compared: Comparison, is_slower: bool) -> Move:
+    """Describe what has risen, or else what has fallen, if that is an improvement."""
+    together = compared.describe_group()
+    if rises := compared.select(Direction.RISE):
+        measure = next(iter(rises))  # the first explains the others
+        return Move(
+            compared.describe(Direction.RISE),
+            is_rise=True,
+            measure=measure,
+            increase=explain_rise(compared, measure),
+            together=together,
+        )
+    if compared.setback or is_slower:
+        return Move()
+    return Move(compared.describe(Direction.FALL), together=together)
+
+
+def _explain_difference(
+    measured: SampledMeasurement, compared: Comparison, is_slower: bool
+) -> str | None:
+    """Say why the messages that the table shows decide nothing, or return None if they do."""
+    shown = Measure.HEARTBEATS if measured.counts_heartbeats else Measure.MESSAGES
+    rises = compared.select(Direction.RISE)
+    # A remark on the messages would seem to excuse the failures
+    if shown in rises or Measure.FAILED in rises:
+        return None
+    if compared.case.correction:
+        return f"not compared: {compared.case.correction}"
+    if shown not in compared.select(Direction.FALL):
+        return "counts as unchanged" if measured.counts_heartbeats else NOISE
+    if compared.setback:
+        return f"but {compared.setback}"
+    return SLOWER_ELSEWHERE if is_slower and not rises else None
+
+
+def _explain_not_compared(compared: Comparison) -> str | None:
+    """Say why the messages of the baseline say nothing about today's, if so."""
+    has_risen = compared.now.storm or compared.select(Direction.RISE)
+    if compared.before.failed == 1 and not has_risen:
+        return NEVER_ELECTS if compared.now.failed == 1 else "the baseline has only failures"
+    return compared.case.correction

@@ -1,0 +1,103 @@
+"""Record what the gate measured of each kind of case, beside the counts of the baseline.
+
+A record is frozen and holds no verdict: `judge` derives that from it.
+"""
+
+import re
+from collections import Counter
+
+import msgspec
+
+from bench.regress.exact_cases import Increase, WorstFound
+from bench.regress.sampled.cases import SampledCase
+from bench.regress.sampled.new_samples import LeftOut
+from bench.regress.sampled.samples import CountSample
+from bench.regress.sampled_checks import Comparison
+
+
+class NamedCase(msgspec.Struct, frozen=True, kw_only=True):
+    """What identifies a case of any kind."""
+
+    name: str
+    algorithm: str = ""  # as the user gave it; the name holds only the label
+    when: str = ""  # describes its election, if `--show` can print one
+
+    @property
+    def n(self) -> int:
+        """Return the number of nodes, or 0 if the name has none."""
+        found = re.search(r" n=(\d+)$", self.name)
+        return int(found[1]) if found else 0
+
+
+class ExactMeasurement(NamedCase, frozen=True, kw_only=True):
+    """A count that must equal a theorem or the baseline, or stay within a declared limit."""
+
+    messages: float | None  # in simulation; the mean or the maximum of several trials
+    before: int | None = None  # in the baseline
+    correction: str | None = None  # of the suite, which makes the baseline's count incomparable
+    wrong: list[str] = []  # deviations from the theorem, the limit or real processes
+    increase: Increase | None = None  # over the theorem
+    rerun: str | None = None  # the `run` command that repeats its election
+    is_stopped: bool = False  # by a limit or an exception, so that `messages` is incomplete
+    proven: bool = True  # whether a claim or a budget checks the count, and not only the baseline
+    agreement: str | None = None  # what a passing count agrees with, if not theorem or baseline
+    # Whether the count depends on the schedule or on random draws, so that no baseline holds it
+    varies: bool = False
+    lapse: str | None = None  # why a case that should have one count has none
+    # Counts by type that real processes must reproduce, if no theorem gives them
+    counts: Counter[str] = msgspec.field(default_factory=Counter)
+    stall: str | None = None  # why real processes could not confirm the count
+
+
+class WorstMeasurement(NamedCase, frozen=True, kw_only=True):
+    """The fault-free election of one size with the most messages."""
+
+    worst: WorstFound
+    before: int | None = None  # in the baseline
+    # The most messages of the stored election and the fixed patterns, without a new search
+    repeated: int | None = None
+    differs_by_chance: bool = False  # whether the schedule may explain `repeated` - `before`
+    wrong: list[str] = []  # how it fails to elect a leader, or exceeds the declared bound
+    rerun: str | None = None
+    is_stopped: bool = False
+
+
+class Trials(msgspec.Struct, frozen=True):
+    """The trials of a sampled case."""
+
+    case: SampledCase
+    sample: CountSample
+    known_failures: frozenset[str] = frozenset()  # the defects that the baseline excuses here
+
+
+class SampledMeasurement(NamedCase, frozen=True, kw_only=True):
+    """The trials of a sampled case, and how they differ from those of the baseline."""
+
+    trials: Trials
+    counts_heartbeats: bool  # whether the algorithm sends nothing else
+    comparison: Comparison | None = None  # None if the baseline lacks the case
+    today: SampledCase | None = None  # the case as today's code has it; None if it was dropped
+    # What `--update` measured of `today`, if a new baseline cannot hold `trials`
+    renewed: Trials | LeftOut | None = None
+
+    @property
+    def all_trials(self) -> list[Trials]:
+        """Return the trials that were compared, and then any that `--update` ran."""
+        if isinstance(self.renewed, Trials):
+            return [self.trials, self.renewed]
+        return [self.trials]
+
+
+class LeftOutCase(NamedCase, frozen=True, kw_only=True):
+    """A sampled case that no baseline holds, because too many of its elections fail."""
+
+    reason: str
+
+
+class GoneCase(NamedCase, frozen=True, kw_only=True):
+    """A case that only the baseline has."""
+
+    before: float
+
+
+Measurement = ExactMeasurement | WorstMeasurement | SampledMeasurement | LeftOutCase | GoneCase
