@@ -8,7 +8,10 @@ from itertools import product
 from pathlib import Path, PurePath
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
 from algorithms import ALGORITHMS
+from bench.regress.added_cases import ADDED_CASES
 from bench.regress.baseline import Baseline, Identity, identity_of
 from bench.regress.renamed_messages import rename_entries, renamed_messages
 from bench.trial.labels import pair, unique_labels
@@ -29,13 +32,14 @@ class Matched(NamedTuple):
 def identify(algorithm: str, path: Path) -> Identity:
     """Return the identity of an algorithm in the baseline at `path`."""
     messages = tuple(kind.__name__ for kind in find_algorithm(algorithm).messages)
+    identity = Identity(messages, schema=SCHEMA, added_cases=len(ADDED_CASES))
     origin = find_origin(algorithm)
     if origin is None or algorithm in ALGORITHMS:
-        return Identity(messages, schema=SCHEMA)
+        return identity
     file = origin.file
     with suppress(ValueError):  # on Windows, no path leads to another drive
         file = os.path.relpath(file, path.resolve().parent)
-    return Identity(messages, PurePath(file).as_posix(), SCHEMA)
+    return replace(identity, file=PurePath(file).as_posix())
 
 
 def match_algorithms(stored: Baseline, path: Path, names: Sequence[str], update: bool) -> Matched:
