@@ -34,6 +34,7 @@ class Identity(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_f
     file: str | None = None  # relative to the baseline's directory; None for a built-in algorithm
     schema: int = 0  # of the version that wrote its entries; 0 before schema 6
     known_failures: tuple[str, ...] = ()  # `deadlock` or classes of exceptions, from `--because`
+    known_in: dict[str, tuple[str, ...]] = {}  # the scopes of each; 0.9.0 stored none
     added_cases: Annotated[int, msgspec.Meta(ge=0)] = 0  # how many `ADDED_CASES` that version had
 
 

@@ -16,12 +16,14 @@ from bench.regress.baseline import (
     Baseline,
     Entry,
     algorithm_label,
+    identity_of,
     list_dropped,
     write_baseline,
 )
 from bench.regress.baseline_identity import identify
 from bench.regress.case_result import CaseResult
 from bench.regress.election_table import summarize_entries
+from bench.regress.failure_record import record_failures
 from bench.regress.judge import can_accept
 from bench.regress.measurements import ExactMeasurement
 from bench.regress.renewal import Renewal
@@ -51,14 +53,17 @@ def update_baseline(
     entries = retained_entries(stored, labels) | counts
     for name, label in labels.items():
         own = [result for result in results if result.algorithm == name]
-        defects = tuple(sorted({defect for result in own for defect in result.defects}))
-        entries[label + IDENTITY_SUFFIX] = replace(identify(name, path), known_failures=defects)
+        scopes = record_failures(identity_of(stored.entries, label), own, bool(because))
+        identity = replace(identify(name, path), known_failures=tuple(scopes), known_in=scopes)
+        entries[label + IDENTITY_SUFFIX] = identity
         entries |= summarize_entries(name, label, counts)
         if because and any(needs_reason(it, counts.get(it.name)) for it in own):
             entries[label + REASON_SUFFIX] = because
     is_new = not path.exists()
     write_baseline(path, entries)
-    notes = [f"gated with failed elections: {it}" for it in list_failures(labels, counts, results)]
+    notes = [
+        f"gated with failed elections: {it}" for it in list_failed_cases(labels, counts, results)
+    ]
     notes += [f"not gated: {gap}" for gap in list_gaps(labels, entries, results)]
     if kept := sum(keeps_other_trials(it, counts.get(it.name)) for it in results):
         cases = f"{pluralize(kept, 'case')} whose new trials are not clearly better"
@@ -120,7 +125,7 @@ def can_update(results: Iterable[CaseResult], because: str | None) -> bool:
     return not any(result.fails for result in results)
 
 
-def list_failures(
+def list_failed_cases(
     labels: Mapping[str, str], entries: Mapping[str, Entry], results: Sequence[CaseResult]
 ) -> Iterator[str]:
     """Describe the stored cases in which some elections end without one leader."""

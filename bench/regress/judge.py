@@ -18,6 +18,7 @@ from bench.regress.measurements import (
 from bench.regress.root_cause import explain_rise
 from bench.regress.sampled.cases import list_periodic_kinds
 from bench.regress.sampled.defects import describe_defect, find_rerun
+from bench.regress.sampled.known_failures import KnownFailures
 from bench.regress.sampled.mean_comparison import format_percent_change
 from bench.regress.sampled.message_attribution import SPLIT_BRAIN
 from bench.regress.sampled.new_samples import LeftOut
@@ -214,22 +215,27 @@ def _judge_sampled(measured: SampledMeasurement, is_slower: bool) -> CaseResult:
 def _find_violation(measured: SampledMeasurement) -> Violation | None:
     """Describe the defects that no known failure excuses; those of the latest trials with any."""
     for trials in reversed(measured.all_trials):
-        known = trials.known_failures - {SPLIT_BRAIN}
-        # A record excuses no new case in which every election fails
-        if measured.comparison is None and trials.sample.failed == 1:
-            known = frozenset()
+        known = _select_known(measured, trials).select(trials.case) - {SPLIT_BRAIN}
         if defects := [it for it in trials.sample.defects if it not in known]:
             return _describe_defects(trials, defects)
     return None
 
 
+def _select_known(measured: SampledMeasurement, trials: Trials) -> KnownFailures:
+    """Return the known failures, which excuse no new case in which every election fails."""
+    is_hopeless = measured.comparison is None and trials.sample.failed == 1
+    return KnownFailures() if is_hopeless else trials.known
+
+
 def _describe_defects(trials: Trials, defects: Sequence[str]) -> Violation:
     defects = sorted(defects, key=lambda defect: defect != SPLIT_BRAIN)
-    return Violation(
-        [describe_defect(trials.case, trials.sample, defect) for defect in defects],
-        find_rerun(trials.case, defects[0], trials.sample.defects[defects[0]]),
-        is_recordable=SPLIT_BRAIN not in defects,
-    )
+    elsewhere = {it.defect for it in trials.known.failures} - trials.known.select(trials.case)
+    reasons = list[str]()
+    for defect in defects:
+        reason = describe_defect(trials.case, trials.sample, defect)
+        reasons.append(f"{reason} (known only in other cases)" if defect in elsewhere else reason)
+    rerun = find_rerun(trials.case, defects[0], trials.sample.defects[defects[0]])
+    return Violation(reasons, rerun, is_recordable=SPLIT_BRAIN not in defects)
 
 
 def _count_until_stop(compared: Comparison) -> int:

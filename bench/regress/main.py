@@ -36,6 +36,7 @@ from bench.regress.output import (
     first_by_algorithm,
     format_reservations,
     format_totals,
+    format_update_request,
     judge_cases,
     print_baseline_gaps,
     print_known_failures,
@@ -97,7 +98,8 @@ def run_and_judge(  # noqa: PLR0913
     check_baseline_path(path, bool(baseline), update)
     options = Options(names, path, budget, update, because, exit_first)
     check_combination(options)
-    matched = load_baseline(options, must_fit=bool(baseline) or in_ci())
+    stored = read_stored(path)
+    matched = match_baseline(stored, options, must_fit=bool(baseline) or in_ci())
 
     renewal = judge_algorithms(options, matched)
     results = renewal.results
@@ -105,7 +107,8 @@ def run_and_judge(  # noqa: PLR0913
     write_gate_files(files, results)
     show_outcome(results, () if quiet else names, verbose)
     print_notes(matched.notes, names, budget)
-    verdict = finish_gate(options, matched, renewal)
+    is_renamed = matched.baseline.entries != stored.entries
+    verdict = finish_gate(options, matched, renewal, is_renamed)
     return conclude(verdict, as_json, cases=[*map(case_as_json, results)])
 
 
@@ -163,10 +166,10 @@ def check_baseline_path(path: Path, is_given: bool, update: bool) -> None:
     check_writable("baseline", path)
 
 
-def load_baseline(options: Options, must_fit: bool) -> Matched:
-    """Read the baseline, and find the entries of each algorithm; `must_fit` demands them."""
+def match_baseline(stored: Baseline, options: Options, must_fit: bool) -> Matched:
+    """Find the entries of each algorithm in the baseline; `must_fit` demands them."""
     path = options.path
-    matched = match_algorithms(read_stored(path), path, options.names, options.update)
+    matched = match_algorithms(stored, path, options.names, options.update)
     matched.baseline.check_no_conflict(path, matched.labels, options.update)
     if not options.update:
         check_baseline(path, matched.baseline, matched.labels, must_fit)
@@ -212,17 +215,17 @@ def judge_algorithms(options: Options, matched: Matched) -> Renewal:
         results += find_missing_cases(stored, labels, results)
     if not (options.update and can_update(results, options.because)):
         return Renewal(results, {})
-    results, entries = renew_entries(labels, stored.entries, results, bool(options.because))
+    results, entries = renew_entries(results, renews_all=bool(options.because))
     return Renewal(accept_failures(results, options.because), entries)
 
 
-def finish_gate(options: Options, matched: Matched, renewal: Renewal) -> Verdict:
+def finish_gate(options: Options, matched: Matched, renewal: Renewal, is_renamed: bool) -> Verdict:
     """Rewrite the baseline or print how the results compare with it, and return the verdict."""
     stored, labels = matched.baseline, matched.labels
     if options.update:
         verdict = update_baseline(options.path, stored, labels, renewal, options.because)
     else:
-        verdict = print_summary(options.path, stored, labels, renewal.results)
+        verdict = print_summary(options.path, stored, labels, renewal.results, is_renamed)
     if any(name in ALGORITHMS for name in options.names):
         return note_missing_parity(verdict)
     return verdict
@@ -264,9 +267,11 @@ def print_summary(
     stored: Baseline,
     labels: Mapping[str, str],
     results: Sequence[CaseResult],
+    is_renamed: bool = False,
 ) -> Verdict:
     """Print how the results compare with the baseline, and return the verdict."""
     totals = format_totals(results) + format_reservations(results)
+    totals += format_update_request(results, is_renamed)
     print_known_failures(stored, labels, results)
     if path.exists():
         print_baseline_gaps(path, stored, labels, results)

@@ -10,6 +10,7 @@ import msgspec
 
 from bench.regress.exact_cases import Increase, WorstFound
 from bench.regress.sampled.cases import SampledCase
+from bench.regress.sampled.known_failures import KnownFailures
 from bench.regress.sampled.new_samples import LeftOut
 from bench.regress.sampled.samples import CountSample
 from bench.regress.sampled_checks import Comparison
@@ -67,7 +68,7 @@ class Trials(msgspec.Struct, frozen=True):
 
     case: SampledCase
     sample: CountSample
-    known_failures: frozenset[str] = frozenset()  # the defects that the baseline excuses here
+    known: KnownFailures = KnownFailures()  # of its algorithm
 
 
 class SampledMeasurement(NamedCase, frozen=True, kw_only=True):

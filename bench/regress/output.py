@@ -24,6 +24,7 @@ from bench.regress.election_table import (
 from bench.regress.growth import fit_growth, show_growth
 from bench.regress.judge import NEVER_ELECTS, can_accept
 from bench.regress.measurements import ExactMeasurement
+from bench.regress.renewal import list_shifted
 from bench.regress.reported_counts import (
     baseline_count,
     current_count,
@@ -194,6 +195,15 @@ def format_reservations(results: Sequence[CaseResult]) -> str:
     return f"; {' and '.join(parts)}, which does not fail" if parts else ""
 
 
+def format_update_request(results: Sequence[CaseResult], is_renamed: bool) -> str:
+    """Format the end of a verdict that asks for `--update` although no status does; or nothing."""
+    if judge_cases(results) == Decision.FAIL:
+        return ""
+    if list_shifted(results):
+        return "; some trials rose and others fell, which hides small rises until you run --update"
+    return "; the baseline has the old names until you run --update" if is_renamed else ""
+
+
 def list_changed(results: Sequence[CaseResult]) -> list[str]:
     """List the algorithms that send more or fewer messages than in the baseline, or are slower."""
     return list(dict.fromkeys(it.algorithm for it in results if it.move.reasons or it.slower))
@@ -255,7 +265,8 @@ def print_known_failures(
             click.echo(f"known failure of {name}: {defect}, in {pluralize(count, 'case')}")
         if not any(it.fails for it in own):
             for defect in set(identity_of(stored.entries, label).known_failures) - seen.keys():
-                click.echo(f"the known {defect} of {name} no longer occurs; --update removes it")
+                hint = "--update removes it, unless further trials have it"
+                click.echo(f"the known {defect} of {name} no longer occurs; {hint}")
 
 
 def print_way_to_accept(path: Path, results: Sequence[CaseResult]) -> None:

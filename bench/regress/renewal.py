@@ -1,12 +1,14 @@
 """Choose the entries that `--update` stores; of a sampled case, its old trials or today's."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from bench.regress.baseline import Entry, identity_of
+from bench.regress.baseline import Entry
 from bench.regress.case_result import CaseResult, Status
+from bench.regress.failure_record import list_seen
 from bench.regress.gate import run_phase
 from bench.regress.judge import judge_case
 from bench.regress.measurements import (
@@ -19,7 +21,7 @@ from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.new_samples import LeftOut, count_needed_trials, sample_new_case
 from bench.regress.sampled.paired_comparison import can_pair
 from bench.regress.sampled.samples import CountSample
-from bench.regress.sampled_checks import Comparison
+from bench.regress.sampled_checks import Comparison, have_shifted
 
 
 class Renewal(NamedTuple):
@@ -29,18 +31,15 @@ class Renewal(NamedTuple):
     entries: dict[str, Entry]  # by the name of the case
 
 
-def renew_entries(
-    labels: Mapping[str, str],
-    known: Mapping[str, Entry],
-    results: Sequence[CaseResult],
-    renews_all: bool,
-) -> Renewal:
+def renew_entries(results: Sequence[CaseResult], renews_all: bool) -> Renewal:
     """Return the entry of each case of today's code in the new baseline.
 
     Unless `renews_all`, a case keeps its stored trials if it is not clearly better. Otherwise each
-    update could take in a rise that is too small to be seen.
+    update could take in a rise that is too small to be seen. But once the random numbers of an
+    algorithm have shifted, no later trial would repeat a stored one, so all are replaced.
     """
     slower = {result.algorithm for result in results if result.slower}
+    shifted = list_shifted(results)
     entries = collect_entries(results)
     again = list[tuple[SampledMeasurement, SampledCase]]()
     for result in results:
@@ -48,7 +47,8 @@ def renew_entries(
         if measured is None or measured.today is None:
             continue
         compared = measured.comparison
-        if compared and not renews_all and can_keep_trials(result, result.algorithm in slower):
+        may_keep = not renews_all and result.algorithm not in shifted
+        if compared and may_keep and can_keep_trials(result, result.algorithm in slower):
             entries[result.name] = compared.before
         elif compared is None or is_storable(measured.today, compared):
             entries[result.name] = as_entry(measured.trials)
@@ -56,11 +56,20 @@ def renew_entries(
             again.append((measured, measured.today))
 
     judged = {result.name: result for result in results}
-    for measured in measure_again(again, list_recorded(labels, known, results)):
+    for measured in measure_again(again, results):
         judged[measured.name] = judge_case(measured, is_slower=measured.algorithm in slower)
         if isinstance(measured.renewed, Trials):
             entries[measured.name] = as_entry(measured.renewed)
     return Renewal(list(judged.values()), entries)
+
+
+def list_shifted(results: Iterable[CaseResult]) -> list[str]:
+    """List the algorithms in which some trials rose and others fell, as by other random numbers."""
+    comparisons = defaultdict[str, list[Comparison]](list)
+    for result in results:
+        if result.comparison:
+            comparisons[result.algorithm].append(result.comparison)
+    return [algorithm for algorithm, own in comparisons.items() if have_shifted(own)]
 
 
 def collect_entries(results: Iterable[CaseResult]) -> dict[str, Entry]:
@@ -100,19 +109,8 @@ def is_storable(case: SampledCase, compared: Comparison) -> bool:
     return is_current and is_whole and has_enough and sample.window == case.window
 
 
-def list_recorded(
-    labels: Mapping[str, str], known: Mapping[str, Entry], results: Sequence[CaseResult]
-) -> dict[str, set[str]]:
-    """Return the defects of each algorithm that are recorded, or about to be."""
-    recorded = {name: set(identity_of(known, it).known_failures) for name, it in labels.items()}
-    for result in results:
-        if result.defects:
-            recorded[result.algorithm] |= result.defects
-    return recorded
-
-
 def measure_again(
-    jobs: Sequence[tuple[SampledMeasurement, SampledCase]], recorded: Mapping[str, set[str]]
+    jobs: Sequence[tuple[SampledMeasurement, SampledCase]], results: Sequence[CaseResult]
 ) -> Iterator[SampledMeasurement]:
     """Yield each measurement with new trials of its case, as today's code has it."""
     cases = [case for _, case in jobs]
@@ -121,7 +119,9 @@ def measure_again(
         if isinstance(sample, LeftOut):
             yield replace(measured, renewed=sample)
         else:
-            trials = Trials(case, sample, frozenset(recorded[case.algorithm]))
+            # What the other trials had is about to be recorded
+            seen = list_seen(it for it in results if it.algorithm == case.algorithm)
+            trials = Trials(case, sample, measured.trials.known.including(seen))
             yield replace(measured, renewed=trials)
 
 

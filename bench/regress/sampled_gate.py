@@ -7,7 +7,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from algorithms import ALGORITHMS
-from bench.regress.baseline import Entry, algorithm_label, has_old_rules, identity_of
+from bench.regress.baseline import Entry, Identity, algorithm_label, has_old_rules, identity_of
 from bench.regress.case_result import CaseResult
 from bench.regress.exact_cases import LARGE_SIZES as EXACT_LARGE_SIZES
 from bench.regress.exact_cases import is_exact_case, make_case_scenario
@@ -21,6 +21,7 @@ from bench.regress.sampled.cases import (
     parse_case_name,
 )
 from bench.regress.sampled.grid import LARGE_SIZES, list_cases
+from bench.regress.sampled.known_failures import Failure, KnownFailures, list_failures
 from bench.regress.sampled.mean_comparison import z_threshold
 from bench.regress.sampled.new_samples import LeftOut, sample_new_case
 from bench.regress.sampled.samples import CountSample
@@ -67,7 +68,7 @@ class SampledGate:
         self.jobs = [SampleJob(case, before) for case, before in stored.items()]
         self.jobs += [SampleJob(case, None) for case in self.today.values() if case.name in new]
         self.limit = z_threshold(list(stored.values()))
-        self.recorded = set(identity_of(known, label).known_failures)
+        self.recorded = read_known_failures(identity_of(known, label), stored)
         self.passing = Comparisons()
 
     def judge(self, job: SampleJob, now: CountSample | LeftOut) -> Iterator[CaseResult]:
@@ -81,7 +82,8 @@ class SampledGate:
             yield self.judge_sample(case, now, None)
             return
         if job.holds_old_failures:
-            self.recorded |= now.defects.keys()
+            recorded = self.recorded.including(list_failures(case, now.defects))
+            self.recorded = recorded._replace(unscoped=recorded.unscoped.union(now.defects))
         compared = compare_samples(case, job.before, now, self.limit)
         result = self.judge_sample(case, now, compared)
         if result.fails:
@@ -97,8 +99,25 @@ class SampledGate:
     def judge_sample(
         self, case: SampledCase, now: CountSample, compared: Comparison | None
     ) -> CaseResult:
-        measured = record_trials(self.label, Trials(case, now, frozenset(self.recorded)), compared)
+        measured = record_trials(self.label, Trials(case, now, self.recorded), compared)
         return judge_case(replace(measured, today=self.today.get(case.name)))
+
+
+def read_known_failures(
+    identity: Identity, stored: Mapping[SampledCase, CountSample]
+) -> KnownFailures:
+    """Return the known failures of an algorithm with these cases in the baseline.
+
+    A failure that 0.9.0 recorded has no scope, and gets those of the cases with failed elections.
+    """
+    failures = set[Failure]()
+    for defect in identity.known_failures:
+        failures.update(Failure(defect, scope) for scope in identity.known_in.get(defect, ()))
+    unscoped = frozenset(identity.known_failures) - identity.known_in.keys()
+    for case, sample in stored.items():
+        if sample.failed:
+            failures.update(list_failures(case, unscoped))
+    return KnownFailures(frozenset(failures), unscoped)
 
 
 def record_trials(

@@ -75,7 +75,7 @@ def add_samples(labels: Mapping[str, str], results: Iterable[CaseResult]) -> Ren
     gates = {name: SampledGate(name, label, {}) for name, label in labels.items()}
     jobs = [job for one in gates.values() for job in one.jobs]
     sampled = list(gate.judge_samples(gates, jobs, gate.map_parallel(gate.run_job, jobs)))
-    renewed = renew_entries(labels, {}, sampled, renews_all=True)
+    renewed = renew_entries(sampled, renews_all=True)
     by_name = {result.name: result for result in results}
     entries = collect_entries(by_name.values()) | renewed.entries
     for result in renewed.results:

@@ -21,7 +21,7 @@ from bench.regress.gate import find_missing_cases, simulate_cases
 from bench.regress.history.commits import Commit
 from bench.regress.measurements import WorstMeasurement
 from bench.regress.renamed_messages import rename_entries, renamed_messages
-from bench.regress.renewal import renew_entries
+from bench.regress.renewal import list_shifted, renew_entries
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import FAULT_NODES
 from bench.regress.sampled.samples import simulate_trials
@@ -138,10 +138,10 @@ def measure_version(algorithm: str, baseline: Baseline, max_messages: str | None
     if change == Change.BROKEN:
         return Measured(change, count_shown(algorithm, cases), cases, baseline)
     # The trials stay while nothing moves, so that many small rises add up to a significant one
-    cases, entries = renew_entries(labels, known.entries, cases, change != Change.UNCHANGED)
+    cases, entries = renew_entries(cases, renews_all=change != Change.UNCHANGED)
     change = judge_version({it.status for it in cases}, has_baseline=bool(baseline.entries))
     has_moved = change != Change.UNCHANGED or not statuses.isdisjoint((Status.NEW, Status.GONE))
-    if has_moved and change != Change.BROKEN:
+    if (has_moved or list_shifted(cases)) and change != Change.BROKEN:
         baseline = Baseline(entries | {LABEL + IDENTITY_SUFFIX: identify(algorithm, Path())})
     return Measured(change, count_shown(algorithm, cases), cases, baseline)
 

@@ -46,7 +46,7 @@ def test_a_slow_failover_is_not_better_and_its_repair_is_not_worse(make_gate):
     regress(update=True)
     code, said = regress(*edits.ABSTAINS)
     assert code == 0
-    assert re.search(r"PASS: 2 cases: 2 unchanged; longer downtime in . cases?, which does not fail\n$", said)
+    assert re.search(r"PASS: 2 cases: 2 unchanged; longer downtime in . cases?, which does not fail", said)
     assert re.search(rf"slower mine.py:Mine {CRASH}: [\d.]+ -> [\d.]+ δ of downtime", said)
     assert re.search(r"after a leader crash +4 +[\d.]+ +[\d.]+ \(within noise\)", said)
     assert "out of date" not in said
@@ -55,7 +55,8 @@ def test_a_slow_failover_is_not_better_and_its_repair_is_not_worse(make_gate):
     assert regress(*edits.ABSTAINS, update=True, because="it abstains")[0] == 0
     assert read_baseline(BASELINE).entries[f"mine.py:Mine {CRASH}"].counts["Heartbeat"].mean < 0.75 * before
     code, said = regress()
-    assert (code, said.splitlines()[-1]) == (0, "PASS: 2 cases: 2 unchanged")
+    assert (code, said.splitlines()[-1].partition(";")[0]) == (0, "PASS: 2 cases: 2 unchanged")
+    assert "longer downtime" not in said
 
     code, said = regress(*edits.MORE_HEARTBEATS, "= 2", "= 1")
     assert code == 1, "a faster failover excuses only the heartbeats of the time that it gains"
@@ -160,7 +161,7 @@ def test_fewer_heartbeats_are_better_only_without_a_fault(make_gate):
     regress(update=True)
     _, said = regress(*edits.OMEGA_FEWER)
     assert "moved mine.py:Mine under none n=4" in said
-    assert said.endswith("PASS: 2 cases: 1 better, 1 unchanged\n")
+    assert "PASS: 2 cases: 1 better, 1 unchanged;" in said
     assert re.search(r"after a leader crash, in 8 δ +4 +72 +[\d.]+ \(counts as unchanged\)", said)
 
 

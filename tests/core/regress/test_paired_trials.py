@@ -139,6 +139,33 @@ def test_small_rises_add_up_although_each_is_followed_by_an_update(regress):
     assert regress(*add(0.3))[0] == 1, "the better trials were stored"
 
 
+SOMETIMES = f"{BID}; self.rng.random() < RATE and self.send(NEXT, Token(0))"
+DRAWS_FIRST = (BID, f"self.rng.random(); {BID}")
+ASKS_FOR_UPDATE = "some trials rose and others fell, which hides small rises until you run --update"
+
+
+def test_an_update_pairs_the_trials_again_after_the_random_numbers_have_shifted(regress):
+    usual, risen = ((BID, SOMETIMES.replace("RATE", rate)) for rate in ("0.4", "0.65"))
+    regress(*usual, update=True, because="a probe")
+    assert regress(*risen)[0] == 1
+
+    code, said = regress(*usual, *DRAWS_FIRST)
+    assert (code, said.splitlines()[-1]) == (0, f"PASS: 1 case: 1 unchanged; {ASKS_FOR_UPDATE}")
+    assert regress(*risen, *DRAWS_FIRST)[0] == 0, "that rise is too small for trials that are not paired"
+
+    assert regress(*usual, *DRAWS_FIRST, update=True)[1].endswith("1 case: 1 changed\n")
+    assert regress(*usual, *DRAWS_FIRST)[1].endswith("PASS: 1 case: 1 unchanged\n")
+    assert regress(*risen, *DRAWS_FIRST)[0] == 1
+
+
+@pytest.mark.parametrize("rename", [("LCR", "Ring"), ("Token", "Bid", "on_token", "on_bid")], ids=["class", "message"])
+def test_the_last_line_asks_for_an_update_after_a_rename(regress, rename):
+    assert regress(*rename)[1].endswith("1 unchanged; the baseline has the old names until you run --update\n")
+    assert regress(BID, f"{BID}; {BID}", *rename)[1].endswith("FAIL: 1 case: 1 worse\n")
+    regress(*rename, update=True)
+    assert regress(*rename)[1].endswith("PASS: 1 case: 1 unchanged\n")
+
+
 def test_one_storm_is_worse_and_an_update_stores_its_real_count(regress):
     storm = BID, f"{BID}; self.rng.random() < 0.03 and [self.send(NEXT, Token(0)) for _ in range(900)]"
     code, said = regress(*storm)

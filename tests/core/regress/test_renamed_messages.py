@@ -64,4 +64,4 @@ def test_types_with_equal_counts_are_told_by_their_causes():
 )
 def test_the_same_messages_pass(regress, source, names):
     code, said = regress(source=rename(source, **names))
-    assert (code, said.splitlines()[-1]) == (0, "PASS: 3 cases: 3 unchanged")
+    assert (code, said.splitlines()[-1].partition(";")[0]) == (0, "PASS: 3 cases: 3 unchanged")

@@ -69,7 +69,7 @@ def record(algorithm):
     """Return the baseline of an algorithm without an edit."""
     edit = Edit(algorithm)
     results = run_edit(edit, {}, search=True)
-    _, entries = renew_entries({edit.name: LABEL}, {}, results, renews_all=True)
+    _, entries = renew_entries(results, renews_all=True)
     return entries | {LABEL + IDENTITY_SUFFIX: Identity((), schema=SCHEMA)}
 
 
