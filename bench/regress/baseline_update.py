@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from bench._support.plural import pluralize
 from bench._support.text_files import escape_controls
 from bench._support.verdict import Decision, Verdict
+from bench.regress.accepted_rise import format_accepted
 from bench.regress.baseline import (
     IDENTITY_SUFFIX,
     REASON_SUFFIX,
@@ -58,7 +59,7 @@ def update_baseline(
         entries[label + IDENTITY_SUFFIX] = identity
         entries |= summarize_entries(name, label, counts)
         if because and any(needs_reason(it, counts.get(it.name)) for it in own):
-            entries[label + REASON_SUFFIX] = because
+            entries[label + REASON_SUFFIX] = format_accepted(because, own)
     is_new = not path.exists()
     write_baseline(path, entries)
     notes = [

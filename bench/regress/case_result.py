@@ -91,6 +91,11 @@ class CaseResult(msgspec.Struct, frozen=True):
         return self.violation.reasons if self.violation else []
 
     @property
+    def deviation(self) -> Violation | Move:
+        """Return what the outputs report of it: a violation comes before a move."""
+        return self.violation or self.move
+
+    @property
     def proven(self) -> bool:
         """Return whether a claim or a budget checks its count."""
         return isinstance(self.measured, ExactMeasurement) and self.measured.proven

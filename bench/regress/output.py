@@ -67,7 +67,7 @@ def format_reason(result: CaseResult, brief: bool = False) -> str:
         return f"on real processes: {result.invalid}"
     if result.status == Status.LEFT_OUT:
         return f"{result.left_out}"
-    deviation = result.violation or result.move
+    deviation = result.deviation
     reasons = deviation.reasons
     if brief:
         reasons = [str(deviation.increase)] if deviation.increase else reasons[:1]
@@ -325,6 +325,8 @@ def write_gate_junit(path: Path, results: Sequence[CaseResult]) -> None:
         is_skipped = result.status in (Status.GONE, Status.LEFT_OUT)
         if is_skipped or judge_cases([result]) != Decision.PASS:
             reasons = result.wrong or [format_reason(result)]
+            if result.deviation.increase:  # the others may begin with a mere reply to it
+                reasons = [format_reason(result, brief=True), *reasons]
         elif result.status in (Status.NOT_COMPARED, Status.NEW) and not result.proven:
             is_skipped = True
             why = result.not_compared or "the baseline lacks the case"
@@ -401,6 +403,7 @@ def tabulate_counts(results: Sequence[CaseResult]) -> str:
         now = format_current_count(result)
         if not result.count.is_stopped and (note := explain_count(result)):
             now += f" ({note})"
-        rows.append((result.name, format_count(baseline_count(result)), now, format_reason(result)))
+        before = format_count(baseline_count(result))
+        rows.append((result.name, before, now, format_reason(result, brief=True)))
     columns = ("case", "messages in the baseline", "messages now", "what changed")
     return as_markdown(make_table(columns, rows))

@@ -132,7 +132,7 @@ def test_small_rises_add_up_although_each_is_followed_by_an_update(regress):
     assert "add: --update --because" in regress(*add(0.3))[1]
 
     assert regress(*add(0.06), update=True, because="a probe")[0] == 0
-    assert read_baseline(BASELINE).entries["mine.py:LCR rose because"] == "a probe"
+    assert read_baseline(BASELINE).entries["mine.py:LCR rose because"].startswith("a probe (worst: under none n=5: ")
     regress(*add(0.3), update=True, because="more probes")
     assert "1 better" in regress()[1]
     regress(update=True)

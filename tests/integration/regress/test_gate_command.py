@@ -114,7 +114,10 @@ def test_what_got_worse_needs_a_word(
     assert re.search("1 case got worse.*--update --because", said)
     assert regress.run_and_judge(*words, because="each node now says so twice") == 0
     entries = read_baseline(path).entries
-    assert entries["omega rose because"] == "each node now says so twice"
+    assert (
+        entries["omega rose because"]
+        == "each node now says so twice (worst: heartbeats n=5: 160 -> 200 messages, +25.0 %)"
+    )
     assert entries["omega heartbeats n=5"] == 200
     assert entries["ring all n=4"] == 8
     assert "omega odd n=7" not in entries
