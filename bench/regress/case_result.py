@@ -63,6 +63,7 @@ class CaseResult(msgspec.Struct, frozen=True):
     count: Count = Count()
     move: Move = Move()
     violation: Violation | None = None
+    deferred: Violation | None = None  # one that a new check found, and that fails only `--update`
     # Why the case is invalid, not compared or left out of the baseline, whatever its status
     invalid: str | None = None
     not_compared: str | None = None
@@ -92,8 +93,10 @@ class CaseResult(msgspec.Struct, frozen=True):
 
     @property
     def deviation(self) -> Violation | Move:
-        """Return what the outputs report of it: a violation comes before a move."""
-        return self.violation or self.move
+        """Return what the outputs report of it: above all, what makes it fail."""
+        if self.violation:
+            return self.violation
+        return self.deferred if self.deferred and not self.move.is_rise else self.move
 
     @property
     def proven(self) -> bool:

@@ -11,6 +11,7 @@ from algorithms import ALGORITHMS
 from bench._support.host.platforms import HAS_FORK
 from bench._support.host.worker_pool import map_in_order
 from bench._support.progress_clock import count_progress
+from bench.regress.added_cases import would_have_run
 from bench.regress.baseline import (
     Baseline,
     Entry,
@@ -37,19 +38,19 @@ def run_gate(
     labels: Mapping[str, str],
     known: Mapping[str, Entry],
     budget: Budget | None = None,
-    search: bool = False,
+    update: bool = False,
 ) -> Iterator[CaseResult]:
     """Run every case in simulation, then rerun some on real processes to check the engines.
 
-    `labels` maps each algorithm to its label in the baseline, whose entries are `known`. With
-    `search`, the worst cases are searched again, as a new baseline needs them.
+    `labels` maps each algorithm to its label in the baseline, whose entries are `known`. For an
+    `update`, the worst cases are searched again, and checks newer than the baseline can fail.
     """
     passed = list[tuple[Scenario, CaseResult]]()
-    for result, scenario in simulate_cases(labels, known, budget, search):
+    for result, scenario in simulate_cases(labels, known, budget, update):
         # Real processes take any schedule. Only the built-in algorithms have counts that are known
         # to hold in all of them; with any other, the verdict could change from run to run
         is_proven = result.algorithm in ALGORITHMS
-        if result.fails or scenario is None or not (is_proven and HAS_FORK):
+        if result.fails or result.deferred or scenario is None or not (is_proven and HAS_FORK):
             yield result
         else:
             passed.append((scenario, result))
@@ -63,24 +64,24 @@ def simulate_cases(
     labels: Mapping[str, str],
     known: Mapping[str, Entry],
     budget: Budget | None = None,
-    search: bool = False,
+    update: bool = False,
 ) -> Iterator[tuple[CaseResult, Scenario | None]]:
     """Yield each simulated result, with its scenario if real processes must run it too."""
-    gates = {name: SampledGate(name, label, known) for name, label in labels.items()}
+    gates = {name: SampledGate(name, label, known, update) for name, label in labels.items()}
     sampled = [job for gate in gates.values() for job in gate.jobs]
     sampled.sort(key=lambda job: job.rank)
     worst = [
-        WorstCaseJob(name, stored_worst_cases(label, known), search)
+        WorstCaseJob(name, stored_worst_cases(label, known), search=update)
         for name, label in labels.items()
     ]
     jobs = [*labels, *worst, *sampled]
     done = run_phase("simulation jobs", partial(run_job, budget=budget), jobs)
     for name, label in labels.items():
-        yield from compare_cases(next(done), name, label, known)
+        yield from compare_cases(next(done), name, label, known, update)
     searched = (
         result
         for name, label in labels.items()
-        for result, _ in compare_cases(next(done), name, label, known)
+        for result, _ in compare_cases(next(done), name, label, known, update)
     )
     for result in withhold_praise(chain(searched, judge_samples(gates, sampled, done))):
         yield result, None
@@ -130,9 +131,12 @@ def compare_cases(
     name: str,
     label: str,
     known: Mapping[str, Entry],
+    update: bool = False,
 ) -> Iterator[tuple[CaseResult, Scenario | None]]:
     """Judge exact and worst cases. One without a count is no case, unless it had one."""
     for measured, scenario in checked:
+        if measured.wrong and not update and not would_have_run(known, label + measured.name):
+            measured = replace(measured, is_new_check=True)
         result = compare_case(measured, name, label, known)
         has_lapsed = isinstance(measured, ExactMeasurement) and measured.lapse
         if result.violation or not has_lapsed:

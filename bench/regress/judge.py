@@ -18,7 +18,6 @@ from bench.regress.measurements import (
 from bench.regress.root_cause import explain_rise
 from bench.regress.sampled.cases import list_periodic_kinds
 from bench.regress.sampled.defects import describe_defect, find_rerun
-from bench.regress.sampled.known_failures import KnownFailures
 from bench.regress.sampled.mean_comparison import format_percent_change
 from bench.regress.sampled.message_attribution import SPLIT_BRAIN
 from bench.regress.sampled.new_samples import LeftOut
@@ -40,17 +39,25 @@ def judge_case(measured: Measurement, is_slower: bool = False) -> CaseResult:
     """
     match measured:
         case ExactMeasurement():
-            return _judge_exact(measured)
+            result = _compare_exact(measured)
+            violation = _find_exact_violation(measured)
         case WorstMeasurement():
-            return _judge_worst(measured, is_slower)
+            result = _compare_worst(measured, is_slower)
+            violation = Violation(measured.wrong, measured.rerun) if measured.wrong else None
         case SampledMeasurement():
-            return _judge_sampled(measured, is_slower)
+            result = _compare_sampled(measured, is_slower)
+            violation = _find_sampled_violation(measured)
         case LeftOutCase():
             return CaseResult(measured, Status.LEFT_OUT, left_out=measured.reason)
         case GoneCase():
             return CaseResult(measured, Status.GONE, Count(before=measured.before))
         case _:
             assert_never(measured)
+    if violation is None:
+        return result
+    if measured.is_new_check:
+        return replace(result, deferred=violation)
+    return replace(result, status=Status.BROKEN, violation=violation)
 
 
 def withhold_praise(results: Iterable[CaseResult]) -> Iterator[CaseResult]:
@@ -82,13 +89,6 @@ def accept_failures(results: Sequence[CaseResult], because: str | None) -> list[
     ]
 
 
-def _choose_status(violation: Violation | None, move: Move, otherwise: Status) -> Status:
-    """Return the status with which a case fails, or `otherwise` if it passes."""
-    if violation:
-        return Status.BROKEN
-    return Status.WORSE if move.is_rise else otherwise
-
-
 def _describe_stop(count: Count) -> list[str]:
     remark = f" ({count.remark})" if count.remark else ""
     return [f"stopped after {count.now:,} messages{remark}, {count.before:,.15g} in the baseline"]
@@ -97,55 +97,54 @@ def _describe_stop(count: Count) -> list[str]:
 # -- exact and worst cases -----------------------------------------------------------------------
 
 
-def _judge_exact(measured: ExactMeasurement) -> CaseResult:
+def _find_exact_violation(measured: ExactMeasurement) -> Violation | None:
+    before, now = measured.before, measured.messages
+    # A count that now varies is no defect if it never exceeds the old one
+    if measured.lapse and before is not None and (now is None or now > before):
+        return Violation([measured.lapse], measured.rerun, is_recordable=True)
+    if measured.wrong:
+        return Violation(measured.wrong, measured.rerun, measured.increase)
+    return None
+
+
+def _compare_exact(measured: ExactMeasurement) -> CaseResult:
     count = Count(measured.messages, measured.before, is_stopped=measured.is_stopped)
     rise = _compute_rise(count)
-    violation = None
-    # A count that now varies is no defect if it never exceeds the old one
-    if measured.lapse and count.before is not None and (count.now is None or rise > 0):
-        violation = Violation([measured.lapse], measured.rerun, is_recordable=True)
-    elif measured.wrong:
-        violation = Violation(measured.wrong, measured.rerun, measured.increase)
-
-    if measured.stall:
-        passing = Status.INVALID
+    if rise > 0:
+        status = Status.WORSE
+    elif measured.stall:
+        status = Status.INVALID
     elif rise < 0:
-        passing = Status.BETTER
+        status = Status.BETTER
     elif measured.correction:
-        passing = Status.NOT_COMPARED
+        status = Status.NOT_COMPARED
     elif count.before is not None:
-        passing = Status.UNCHANGED
+        status = Status.UNCHANGED
     else:
-        passing = Status.WITHIN_LIMITS if measured.varies else Status.NEW
+        status = Status.WITHIN_LIMITS if measured.varies else Status.NEW
     move = replace(_describe_rise(count, rise), increase=measured.increase)
     return CaseResult(
-        measured,
-        _choose_status(violation, move, passing),
-        count,
-        move,
-        violation,
-        invalid=measured.stall,
-        not_compared=measured.correction,
+        measured, status, count, move, invalid=measured.stall, not_compared=measured.correction
     )
 
 
-def _judge_worst(measured: WorstMeasurement, is_slower: bool) -> CaseResult:
-    violation = Violation(measured.wrong, measured.rerun) if measured.wrong else None
+def _compare_worst(measured: WorstMeasurement, is_slower: bool) -> CaseResult:
     count = Count(measured.worst.messages, measured.before, is_stopped=measured.is_stopped)
-    excuse = _excuse_worst(measured)
-    rise = 0 if excuse else _compute_rise(count)
-    if rise < 0 and is_slower:
-        excuse = SLOWER_ELSEWHERE
-    count = replace(count, remark=excuse)
-
+    remark = _excuse_worst(measured)
+    rise = 0 if remark else _compute_rise(count)
     if count.before is None:
-        passing = Status.NEW
-    elif rise < 0 and not is_slower:
-        passing = Status.BETTER
+        status = Status.NEW
+    elif rise > 0:
+        status = Status.WORSE
+    elif rise == 0:
+        status = Status.UNCHANGED
+    elif is_slower:
+        status = Status.UNCHANGED
+        remark = SLOWER_ELSEWHERE
     else:
-        passing = Status.UNCHANGED
-    move = _describe_rise(count, rise)
-    return CaseResult(measured, _choose_status(violation, move, passing), count, move, violation)
+        status = Status.BETTER
+    count = replace(count, remark=remark)
+    return CaseResult(measured, status, count, _describe_rise(count, rise))
 
 
 def _excuse_worst(measured: WorstMeasurement) -> str | None:
@@ -182,14 +181,12 @@ def _describe_rise(count: Count, rise: float) -> Move:
 # -- sampled cases -------------------------------------------------------------------------------
 
 
-def _judge_sampled(measured: SampledMeasurement, is_slower: bool) -> CaseResult:
-    violation = _find_violation(measured)
+def _compare_sampled(measured: SampledMeasurement, is_slower: bool) -> CaseResult:
     compared = measured.comparison
     if compared is None:
         sample = measured.trials.sample
         count = Count(count_shown(measured.trials.case.algorithm, sample), sample=sample)
-        status = Status.BROKEN if violation else Status.NEW
-        return CaseResult(measured, status, count, violation=violation)
+        return CaseResult(measured, Status.NEW, count)
 
     if stopped_after := _count_until_stop(compared):
         count, move = _describe_stopped(measured, compared, stopped_after)
@@ -202,29 +199,27 @@ def _judge_sampled(measured: SampledMeasurement, is_slower: bool) -> CaseResult:
         move = Move([lost], is_rise=True, measure=Measure.FAILED)
 
     not_compared = _explain_not_compared(compared)
-    if move.reasons:
-        passing = Status.BETTER
+    if move.is_rise:
+        status = Status.WORSE
+    elif move.reasons:
+        status = Status.BETTER
     else:
-        passing = Status.NOT_COMPARED if not_compared else Status.UNCHANGED
-    status = _choose_status(violation, move, passing)
-    return CaseResult(
-        measured, status, count, move, violation, not_compared=not_compared, left_out=left_out
-    )
+        status = Status.NOT_COMPARED if not_compared else Status.UNCHANGED
+    return CaseResult(measured, status, count, move, not_compared=not_compared, left_out=left_out)
 
 
-def _find_violation(measured: SampledMeasurement) -> Violation | None:
+def _find_sampled_violation(measured: SampledMeasurement) -> Violation | None:
     """Describe the defects that no known failure excuses; those of the latest trials with any."""
     for trials in reversed(measured.all_trials):
-        known = _select_known(measured, trials).select(trials.case) - {SPLIT_BRAIN}
+        if not trials.sample.defects:
+            continue
+        known = trials.known.select(trials.case) - {SPLIT_BRAIN}
+        # A record excuses no new case in which every election fails
+        if measured.comparison is None and trials.sample.failed == 1:
+            known = set()
         if defects := [it for it in trials.sample.defects if it not in known]:
             return _describe_defects(trials, defects)
     return None
-
-
-def _select_known(measured: SampledMeasurement, trials: Trials) -> KnownFailures:
-    """Return the known failures, which excuse no new case in which every election fails."""
-    is_hopeless = measured.comparison is None and trials.sample.failed == 1
-    return KnownFailures() if is_hopeless else trials.known
 
 
 def _describe_defects(trials: Trials, defects: Sequence[str]) -> Violation:

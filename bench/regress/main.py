@@ -39,6 +39,7 @@ from bench.regress.output import (
     format_update_request,
     judge_cases,
     print_baseline_gaps,
+    print_deferred,
     print_known_failures,
     print_source_changes,
     print_way_to_accept,
@@ -272,6 +273,7 @@ def print_summary(
     """Print how the results compare with the baseline, and return the verdict."""
     totals = format_totals(results) + format_reservations(results)
     totals += format_update_request(results, is_renamed)
+    print_deferred(path, results)
     print_known_failures(stored, labels, results)
     if path.exists():
         print_baseline_gaps(path, stored, labels, results)

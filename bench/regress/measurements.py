@@ -22,6 +22,9 @@ class NamedCase(msgspec.Struct, frozen=True, kw_only=True):
     name: str
     algorithm: str = ""  # as the user gave it; the name holds only the label
     when: str = ""  # describes its election, if `--show` can print one
+    # Whether the release that wrote the baseline would not have found its violation. That is then
+    # only reported, so that an upgrade fails no unchanged code
+    is_new_check: bool = False
 
     @property
     def n(self) -> int:

@@ -54,7 +54,10 @@ MAX_LISTED_CASES = 5  # of one status in Markdown
 
 def describe_case(result: CaseResult, brief: bool = False) -> str:
     """Format the result of a case as one line, with only its main reason if `brief`."""
-    line = f"{MARKS.get(result.status, 'ok  ')} {result.name}: "
+    mark = MARKS.get(result.status, "ok  ")
+    if result.deferred and not result.fails:
+        mark = "warning"
+    line = f"{mark} {result.name}: "
     line += format_reason(result, brief) or format_agreement(result)
     return escape_controls(line).replace("\n", "\\n")
 
@@ -76,7 +79,7 @@ def format_reason(result: CaseResult, brief: bool = False) -> str:
     why = "; ".join(reasons)
     if result.measured.when:
         why += f", in {result.measured.when}"
-    if result.move.together and not result.violation:
+    if deviation is result.move and result.move.together:
         why += f"; {result.move.together}"
     return why
 
@@ -187,12 +190,34 @@ def format_reservations(results: Sequence[CaseResult]) -> str:
     """Format the end of a verdict, which counts what is bad and fails nothing; it may be empty."""
     passing = [result for result in results if not result.fails]
     counts = {
-        "a known failure": sum(bool(result.defects) for result in passing),
+        "a known failure": sum(bool(it.defects) and not it.deferred for it in passing),
         "new endless trials": sum(map(has_begun_to_hang, passing)),
         "longer downtime": sum(result.slower is not None for result in results),
     }
     parts = [f"{what} in {pluralize(count, 'case')}" for what, count in counts.items() if count]
-    return f"; {' and '.join(parts)}, which does not fail" if parts else ""
+    text = f"; {' and '.join(parts)}, which does not fail" if parts else ""
+    if deferred := list_deferred(results):
+        text += (
+            f"; a violation in {pluralize(len(deferred), 'case')}, which fails only under --update"
+        )
+    return text
+
+
+def list_deferred(results: Iterable[CaseResult]) -> list[CaseResult]:
+    """List the cases that pass only because a check is newer than the baseline, by severity."""
+    deferred = [result for result in results if result.deferred and not result.fails]
+    return sorted(deferred, key=severity, reverse=True)
+
+
+def print_deferred(path: Path, results: Sequence[CaseResult]) -> None:
+    """Print a violation of each algorithm that the release of the baseline would not have found."""
+    first = first_by_algorithm(list_deferred(results), *Status)
+    for result in first:
+        click.echo(describe_case(result, brief=True))
+        if result.deferred and result.deferred.rerun:
+            click.echo(f"run this election: {result.deferred.rerun}")
+    if first:
+        click.echo(f"the release that wrote {path} did not check this, so the gate passes")
 
 
 def format_update_request(results: Sequence[CaseResult], is_renamed: bool) -> str:
@@ -260,10 +285,11 @@ def print_known_failures(
     """Print the recorded defects, since a PASS would hide them."""
     for name, label in labels.items():
         own = [it for it in results if it.algorithm == name]
-        seen = Counter(defect for it in own if not it.wrong for defect in it.defects)
+        excused = [it for it in own if not (it.violation or it.deferred)]
+        seen = Counter(defect for it in excused for defect in it.defects)
         for defect, count in seen.items():
             click.echo(f"known failure of {name}: {defect}, in {pluralize(count, 'case')}")
-        if not any(it.fails for it in own):
+        if not any(it.fails or it.deferred for it in own):
             for defect in set(identity_of(stored.entries, label).known_failures) - seen.keys():
                 hint = "--update removes it, unless further trials have it"
                 click.echo(f"the known {defect} of {name} no longer occurs; {hint}")
@@ -303,12 +329,13 @@ def format_show_command(result: CaseResult, path: Path) -> str:
 
 def case_as_json(result: CaseResult) -> dict[str, object]:
     """Return the entry of a case in the object of `--json`."""
+    has_reason = result.fails or result.invalid or result.deferred
     return {
         "case": result.name,
         "algorithm": result.algorithm,
         "verdict": judge_cases([result]),
         "status": result.status,
-        "reason": format_reason(result) if result.fails or result.invalid else result.left_out,
+        "reason": format_reason(result) if has_reason else result.left_out,
         "messages": current_count(result),
         "baseline": baseline_count(result),
         "slower": result.slower,
@@ -327,6 +354,9 @@ def write_gate_junit(path: Path, results: Sequence[CaseResult]) -> None:
             reasons = result.wrong or [format_reason(result)]
             if result.deviation.increase:  # the others may begin with a mere reply to it
                 reasons = [format_reason(result, brief=True), *reasons]
+        elif result.deferred:
+            is_skipped = True
+            reasons = [f"fails only under --update: {format_reason(result)}"]
         elif result.status in (Status.NOT_COMPARED, Status.NEW) and not result.proven:
             is_skipped = True
             why = result.not_compared or "the baseline lacks the case"
@@ -391,6 +421,9 @@ def format_headline(results: Sequence[CaseResult], baseline: Path) -> str:
             lines.append(f"Run it: {quote_markdown(first.violation.rerun)}")
         elif first.measured.when:
             lines.append(f"See it: {quote_markdown(format_show_command(first, baseline))}")
+    for first in list_deferred(results)[:1]:
+        reason = f"{first.name}: {format_reason(first, brief=True)}"
+        lines.append(f"Fails only under `--update`: {escape_markdown(reason)}")
     if table := tabulate_elections(results, list_changed(results)):
         lines.append(as_markdown(table))
     return "\n\n".join(lines)

@@ -7,6 +7,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from algorithms import ALGORITHMS
+from bench.regress.added_cases import would_have_run
 from bench.regress.baseline import Entry, Identity, algorithm_label, has_old_rules, identity_of
 from bench.regress.case_result import CaseResult
 from bench.regress.exact_cases import LARGE_SIZES as EXACT_LARGE_SIZES
@@ -23,6 +24,7 @@ from bench.regress.sampled.cases import (
 from bench.regress.sampled.grid import LARGE_SIZES, list_cases
 from bench.regress.sampled.known_failures import Failure, KnownFailures, list_failures
 from bench.regress.sampled.mean_comparison import z_threshold
+from bench.regress.sampled.message_attribution import SPLIT_BRAIN
 from bench.regress.sampled.new_samples import LeftOut, sample_new_case
 from bench.regress.sampled.samples import CountSample
 from bench.regress.sampled.stored_samples import add_message_limits, repeat_sample
@@ -59,8 +61,12 @@ class SampleJob(NamedTuple):
 class SampledGate:
     """The sampled cases of one algorithm: those of the baseline, and those of today's code."""
 
-    def __init__(self, name: str, label: str, known: Mapping[str, Entry]) -> None:
+    def __init__(
+        self, name: str, label: str, known: Mapping[str, Entry], update: bool = False
+    ) -> None:
         self.label = label
+        self.known = known
+        self.update = update
         stored = add_message_limits(baseline_samples({name: label}, known))
         cases = [it for it in list_cases(name) if not is_redundant(label, it)]
         self.today = {case.name: case for case in cases}
@@ -100,7 +106,19 @@ class SampledGate:
         self, case: SampledCase, now: CountSample, compared: Comparison | None
     ) -> CaseResult:
         measured = record_trials(self.label, Trials(case, now, self.recorded), compared)
-        return judge_case(replace(measured, today=self.today.get(case.name)))
+        is_new_check = bool(now.defects) and not self.update and self.passed_before(measured)
+        today = self.today.get(case.name)
+        return judge_case(replace(measured, today=today, is_new_check=is_new_check))
+
+    def passed_before(self, measured: SampledMeasurement) -> bool:
+        """Return whether the baseline's release would have passed a case with these defects."""
+        if not would_have_run(self.known, measured.name):
+            return True
+        trials = measured.trials
+        if measured.comparison is None and trials.sample.failed == 1:
+            return False
+        excused = self.recorded.select(trials.case) | self.recorded.unscoped
+        return trials.sample.defects.keys() <= excused - {SPLIT_BRAIN}
 
 
 def read_known_failures(

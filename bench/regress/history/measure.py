@@ -131,7 +131,7 @@ def measure_version(algorithm: str, baseline: Baseline, max_messages: str | None
     labels = {algorithm: LABEL}
     budget = None if max_messages is None else parse_budget(max_messages)
     known = rename_entries(baseline, LABEL, LABEL, renamed_messages(baseline, LABEL, algorithm))
-    cases = [case for case, _ in simulate_cases(labels, known.entries, budget, search=True)]
+    cases = [case for case, _ in simulate_cases(labels, known.entries, budget, update=True)]
     cases += find_missing_cases(known, labels, cases)
     statuses = {case.status for case in cases}
     change = judge_version(statuses, has_baseline=bool(baseline.entries))

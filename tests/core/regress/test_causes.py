@@ -62,7 +62,7 @@ def test_two_leaders_are_broken_only_within_the_model(make_gate):
 
 def test_two_leaders_are_broken_without_a_baseline(make_gate):
     regress = make_gate(PARTITION, "under none n=3")
-    BASELINE.write_text(json.dumps({"mine.py:Timid is": {"messages": ["Beat"]}}))
+    BASELINE.write_text(json.dumps({"mine.py:Timid is": {"messages": ["Beat"], "schema": 9}}))
     code, said = regress(source=TIMID)
     assert (code, said.splitlines()[-1]) == (1, "FAIL: 2 cases: 1 broken, 1 new")
 

@@ -1,8 +1,9 @@
 """A known failure excuses the cases that are like one that had it, and no others."""
 
 import pytest
+from msgspec.structs import replace
 
-from bench.regress.baseline import read_baseline
+from bench.regress.baseline import read_baseline, write_baseline
 from tests.helpers.gate import BASELINE, SmallGate
 
 # A node forgets its timer if HANGS holds
@@ -101,3 +102,18 @@ def test_other_random_numbers_pass_with_a_hang_in_one_of_fifty_failovers(make_ga
     for draws in range(first + 1, first + 7):
         assert regress(rare, draws=draws, update=True)[0] == 0
         assert read_scopes() == both
+
+
+def test_a_record_without_scopes_fails_no_code_that_its_release_passed(make_gate):
+    regress = make_gate(*CASES)
+    regress(IN_LAZY_MODE, update=True, because="it hangs")
+    entries = read_baseline(BASELINE).entries
+    as_in_0_9 = entries | {"mine.py:Shout is": replace(entries["mine.py:Shout is"], known_in={})}
+    write_baseline(BASELINE, as_in_0_9)
+
+    code, said = regress(IN_LAZY_MODE, AMONG_THREE)
+    assert (code, "warning mine.py:Shout under none n=3: deadlock" in said) == (0, True)
+    assert regress(IN_LAZY_MODE, AMONG_THREE, update=True)[0] == 1
+    assert "warning" not in regress(IN_LAZY_MODE)[1]
+    assert regress(IN_LAZY_MODE, update=True)[0] == 0
+    assert read_baseline(BASELINE).entries == entries

@@ -68,12 +68,12 @@ def __getattr__(name):
 def record(algorithm):
     """Return the baseline of an algorithm without an edit."""
     edit = Edit(algorithm)
-    results = run_edit(edit, {}, search=True)
+    results = run_edit(edit, {}, update=True)
     _, entries = renew_entries(results, renews_all=True)
     return entries | {LABEL + IDENTITY_SUFFIX: Identity((), schema=SCHEMA)}
 
 
-def run_edit(edit, known, search=False):
+def run_edit(edit, known, update=False):
     """Return the results of the gate, from this process alone. Claims would find a doubled message at once."""
     with patch.object(gate, "map_parallel", map), patch.object(gate, "check_cases", lambda name: ()):
-        return [result for result, _ in gate.simulate_cases({edit.name: LABEL}, known, search=search)]
+        return [result for result, _ in gate.simulate_cases({edit.name: LABEL}, known, update=update)]
