@@ -17,6 +17,19 @@ NEW_CASES_SCHEMA = 9  # of 0.9.0, the first whose gate ran sampled cases that th
 ADDED_CASES = (
     " under crash:leader,followers=2 n=7",
     " under crash:leader,followers=2 with topology=complete n=7",
+    " under cut:leader-f1,for=100ms n=6",
+    " under cut:leader-f1,for=100ms heartbeats n=6",
+    " under cut:leader-f1,for=100ms with ids=fixed n=5",
+    " under cut:leader-f1,for=100ms with topology=complete n=7",
+    " under cut:leader-f1,for=100ms heartbeats with topology=complete n=7",
+    " under crash:leader+crash:random=1,within=5ms n=7",
+    " under crash:leader+crash:random=1,within=5ms with topology=complete n=7",
+    " under crash:leader+crash:random=1,within=15ms n=7",
+    " under crash:leader+crash:random=1,within=15ms with topology=complete n=7",
+    " under crash:leader+crash-at:any,nth=1,node=3 n=7",
+    " under crash:leader+crash-at:any,nth=1,node=3 n=9",
+    " under crash:leader+crash-at:any,nth=1,node=3 with topology=complete n=7",
+    " under duplicate:0.9 n=5",
 )
 
 

@@ -35,6 +35,8 @@ from bench.trial.parameter_units import join_parameters
 from bench.trial.resolve import parse_parameters
 from bench.trial.scenario import check_ids, find_algorithm
 
+MAX_FAILOVER_NODES = 16  # of a built-in algorithm whose larger failovers are exact cases
+
 
 class SampleJob(NamedTuple):
     """The trials of one case, to be run."""
@@ -103,8 +105,11 @@ class SampledGate:
 def is_redundant(label: str, case: SampledCase) -> bool:
     """Return whether a case of a built-in algorithm only repeats what its theorem checks.
 
-    That is a large first election, if an exact case has one. `make mutants` needs none of these.
+    That is a large first election or a large failover, if an exact case has one.
+    `make mutants` needs none of these.
     """
+    if label in ALGORITHMS and case.fault == "leader-crash" and case.n > MAX_FAILOVER_NODES:
+        return is_exact_case(make_case_scenario(label, case.n, faults=case.scenario(0).faults))
     if label not in ALGORITHMS or case.n not in LARGE_SIZES:
         return False
     return is_exact_case(make_case_scenario(label, EXACT_LARGE_SIZES[0]))

@@ -15,6 +15,7 @@ from bench.regress.oracle.checked_simulation import RUNAWAY_EVENTS
 from bench.regress.oracle.property_values import Pattern, draw_properties
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import parse_joined
+from bench.trial.faults.plan import ANY_KIND
 from bench.trial.faults.planner import is_covered
 from bench.trial.ids_initiators_seed import shuffle_ids
 from bench.trial.network.graph_families import GRAPHS
@@ -82,9 +83,9 @@ VARIATIONS = {  # by their words in the name of a case
 }
 
 # For each fault that applies to algorithms: its parameters, and a description. `grid` fills in the
-# words in capitals. The faults `strike`, `cut`, `observe` and `random-pauses` are missing, because
-# they only vary the targets and times of others; `drift` is missing, because it is outside a
-# lease's model.
+# words in capitals. The faults `strike`, `observe` and `random-pauses` are missing, because they
+# only vary the targets and times of others; `drift` is missing, because it is outside a lease's
+# model.
 SAMPLED_FAULTS = {
     "none": ("", "nothing fails"),
     "leader-crash": ("", "the leader crashes"),
@@ -96,6 +97,7 @@ SAMPLED_FAULTS = {
     "pause": ("leader,for=30ms", "the leader is paused and goes on"),
     "slow": ("node=1,factor=30", "one node is slow"),
     "partition": ("CUT,for=40ms", "the network is split ({0}) and healed"),
+    "cut": ("leader-f1,for=100ms", "one link of the leader is down for many timeouts"),
     "loss": ("RATE", "messages are lost"),
     "delay": ("exp:1ms", "messages take longer"),
     "write": ("2ms", "the disk is slow"),
@@ -107,11 +109,21 @@ SAMPLED_FAULTS = {
 }
 JOINED_FAULTS = {
     "crash:f1+crash:leader,at=20ms": "a follower crashes, and later the leader",
-    "crash:leader+crash:f1,at=500us": "the leader crashes, and a follower just after it",
     "crash:leader,followers=2": "the leader and two followers crash together",
     "partition:leader-alone,for=40ms+crash:leader,at=60ms": (
         "the leader is isolated, the partition heals, and then the leader crashes"
     ),
+}
+QUICK_SECOND_CRASH = "crash:leader+crash:random=1,within=5ms"
+LATE_SECOND_CRASH = "crash:leader+crash:random=1,within=15ms"  # if a failover awaits a timeout
+SECOND_CRASH_AT_SEND = "crash:leader+crash-at:any,nth=1,node=3"
+FAULT_DESCRIPTIONS = {
+    **JOINED_FAULTS,
+    QUICK_SECOND_CRASH: "the leader crashes, and a follower within 5 δ",
+    LATE_SECOND_CRASH: "the leader crashes, and a follower within 15 δ",
+    SECOND_CRASH_AT_SEND: "the leader crashes, and a follower when it is about to send",
+    # In older baselines
+    "crash:leader+crash:f1,at=500us": "the leader crashes, and a follower just after it",
 }
 
 
@@ -227,8 +239,8 @@ class SampledCase(msgspec.Struct, frozen=True):
 
 
 def describe_fault(fault: str) -> str:
-    if fault in JOINED_FAULTS:
-        return JOINED_FAULTS[fault]
+    if fault in FAULT_DESCRIPTIONS:
+        return FAULT_DESCRIPTIONS[fault]
     name, _, given = fault.partition(":")
     _, happens = SAMPLED_FAULTS[name]
     what, _, _ = given.partition(",")
@@ -301,6 +313,6 @@ def check_variation(variation: str, n: int) -> None:
 
 def crashes_at_unknown_message(case: SampledCase) -> bool:
     """Return whether the case crashes a node at a message type that the algorithm does not have."""
-    kinds = [kind.__name__ for kind in find_algorithm(case.algorithm).messages]
+    kinds = [ANY_KIND, *(kind.__name__ for kind in find_algorithm(case.algorithm).messages)]
     crashes = [fault for fault in parse_joined(case.fault) if fault.name == "crash-at"]
     return any(fault.parameters[""] not in kinds for fault in crashes)

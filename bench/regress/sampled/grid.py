@@ -21,9 +21,12 @@ from bench.engines.base.validate_grid import (
 from bench.regress.sampled.cases import (
     HEARTBEATS,
     JOINED_FAULTS,
+    LATE_SECOND_CRASH,
     PROPERTY_VARIATIONS,
+    QUICK_SECOND_CRASH,
     SAMPLED_FAULTS,
     SAMPLED_PARTITIONS,
+    SECOND_CRASH_AT_SEND,
     SHAPES,
     VARIATION_NODES,
     SampledCase,
@@ -40,6 +43,13 @@ LARGE_SIZES = (65, 257)  # of a first election
 MAX_EXPENSIVE_NODES = 16
 FAULT_NODES = 6  # even, so that a partition into halves leaves no majority
 LOSS_SIZES = (5, 7)  # besides that
+# Two candidates that count a vote twice both win in 10% to 14% of these trials, and in 5% of those
+# with the rate 0.3 among six nodes
+FREQUENT_DUPLICATES = "duplicate:0.9"
+DUPLICATE_NODES = 5
+# Enough that the crashed follower is seldom the leader or its heir. Among seven nodes, the gate saw
+# a restarted failover with six of eight seeds, and among nine with all
+FAILOVER_NODES = 9
 PARAMETER_NODES = 5
 GRAPH_NODES = 16  # every graph exists at this size
 LARGE_HYPERCUBE_NODES = 64
@@ -48,7 +58,7 @@ FIRST_SEEDS = 9_000  # the command that repeats a trial finds its seed among the
 WINDOW_TIMEOUTS = 2  # for which heartbeats are counted, beyond the duration of the fault
 
 RECOVERY_FAULTS = {"crash-recover", "rolling", "churn"}
-INNER_NODE_FAULTS = {"cascade", "crash-at", "rolling", "churn"}  # they would disconnect a tree
+INNER_NODE_FAULTS = {"cascade", "crash-at", "rolling", "churn", "cut"}  # they disconnect a tree
 
 
 def list_cases(algorithm: str) -> list[SampledCase]:
@@ -59,6 +69,8 @@ def list_cases(algorithm: str) -> list[SampledCase]:
         list_fault_cases(algorithm),
         list_follower_crashes(algorithm),
         list_joined_faults(algorithm),
+        list_interrupted_failovers(algorithm),
+        list_frequent_duplicates(algorithm),
         list_variations(algorithm),
         list_parameter_cases(algorithm),
         list_property_cases(algorithm),
@@ -91,6 +103,9 @@ def list_exempt_faults(node_class: type[Node]) -> set[str]:
         exempt |= RECOVERY_FAULTS
     if node_class.model.topology == "tree":
         exempt |= INNER_NODE_FAULTS
+    if node_class.model.failures == "none" and node_class.model.channels != "lossy":
+        # It expects neither a crash nor a lost message, so it has no code that retries
+        exempt.add("cut")
     if node_class.record is None:
         exempt.add("write")
     return exempt
@@ -139,6 +154,9 @@ def list_fault_cases(algorithm: str) -> Iterator[SampledCase]:
             # Any other graph would fall apart
             graph = "topology=complete" if model.is_on_graph else None
             case = replace(case, n=VARIATION_NODES, variation=graph)
+        if name == "cut" and model.is_on_graph:
+            # Any other graph may lack that link
+            case = replace(case, n=VARIATION_NODES, variation="topology=complete")
         detects_itself = model.pulse is not None
         needs_heartbeats = FAULTS[name].needs_heartbeats and not detects_itself
         if not needs_heartbeats and name not in SERIES_FAULTS:
@@ -180,6 +198,28 @@ def list_joined_faults(algorithm: str) -> Iterator[SampledCase]:
         if fault.startswith("partition") and model.pulse is None:
             case = replace(case, detector=HEARTBEATS)
         yield case
+
+
+def list_interrupted_failovers(algorithm: str) -> Iterator[SampledCase]:
+    """Yield failovers in which a follower crashes, at another point in each trial."""
+    model = find_algorithm(algorithm).model
+    if model.topology == "tree":
+        return
+    graph = "topology=complete" if model.is_on_graph else None  # any other might fall apart
+    timed = QUICK_SECOND_CRASH if model.pulse is None else LATE_SECOND_CRASH
+    yield SampledCase(algorithm, VARIATION_NODES, timed, variation=graph)
+    if model.failures == "none":
+        return  # the suite starts its election again after every crash
+    # A crash at a random time seldom hits the node that the others are waiting for
+    has_room = not model.is_on_graph and model.possible_sizes([FAILOVER_NODES])
+    n = FAILOVER_NODES if has_room else VARIATION_NODES
+    yield SampledCase(algorithm, n, SECOND_CRASH_AT_SEND, variation=graph)
+
+
+def list_frequent_duplicates(algorithm: str) -> Iterator[SampledCase]:
+    """Yield an election in which one vote that is counted twice makes a majority."""
+    if find_algorithm(algorithm).model.channels == "lossy":
+        yield SampledCase(algorithm, DUPLICATE_NODES, FREQUENT_DUPLICATES)
 
 
 def list_election_kinds(node_class: type[Node]) -> list[str]:

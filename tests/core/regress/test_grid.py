@@ -7,12 +7,17 @@ from msgspec.structs import replace
 from algorithms.model import Model
 from bench._support.text_tables import list_rows
 from bench.errors import BadInputError
+from bench.regress import sampled_gate
 from bench.regress.election_table import tabulate_elections
-from bench.regress.sampled.cases import SampledCase
+from bench.regress.exact_cases import make_cases
+from bench.regress.sampled.cases import SampledCase, parse_case_name
 from bench.regress.sampled.grid import add_window, list_cases
 from bench.regress.sampled.new_samples import LeftOut, sample_new_case
 from bench.regress.sampled.samples import MIN_TRIALS, count_messages, make_sample, make_simulation, simulate_trials
 from bench.regress.sampled_checks import compare_sampled_case
+from bench.regress.sampled_gate import is_redundant
+from tests import ROOT
+from tests.helpers.gate import SmallGate
 from tests.helpers.literature import write_edited
 
 
@@ -81,8 +86,9 @@ def test_a_failover_follows_another_fault_too():
     assert " under partition:leader-alone,for=40ms+crash:leader,at=60ms heartbeats n=7" in names
     for case in list_cases("raft"):
         if "+" in case.fault:
-            simulation = make_simulation(case, 0)
-            assert {it.name for it in simulation.run().fired} == set(map(str, simulation.scenario.faults))
+            # A drawn victim is sometimes the leader, which cannot crash twice
+            fired = [{it.name for it in make_simulation(case, rep).run().fired} for rep in range(10)]
+            assert fired.count(set(case.fault.split("+"))) >= (7 if "crash:leader+" in case.fault else 10)
 
 
 def test_each_case_has_seeds_of_its_own():
@@ -133,3 +139,61 @@ def test_a_run_gives_a_tree_its_own_graph(tmp_path):
     assert (trials["topology"].item(), trials["messages"].item()) == ("tree", 4 * 9 - 4)
     trials = run(algorithms=name, nodes=9, engine="simulate", faults="none", trials=1, topology="torus").trials
     assert (trials["overlay"].item(), trials["messages"].item()) == ("tree", 4 * 9 - 4)
+
+
+# -- defects that only one kind of case shows -----------------------------------------------------
+
+POLLING = (ROOT / "tests/user_algorithms/polling.py").read_text()
+STOLLER = (ROOT / "tests/literature/stoller.py").read_text()
+SKIPS_FOLLOWER = "self.halt_after(port)\n        else"
+
+
+@pytest.mark.parametrize(
+    ("source", "fault", "edit", "says"),
+    [
+        (POLLING, "cut:", ("self.opinions = {}  # until the next timeout", "self.poll()"), "WORSE"),
+        (POLLING, "duplicate:", (" or port in self.votes", ""), "split brain"),
+        (STOLLER, "crash:leader+", (SKIPS_FOLLOWER, SKIPS_FOLLOWER.replace("port", "self.id")), "WORSE"),
+    ],
+    ids=["a refused poll is repeated at once", "votes are counted, and not voters", "a failover starts again"],
+)
+def test_a_defect_that_needs_a_certain_fault_fails_the_gate(source, fault, edit, says, tmp_path, monkeypatch, capsys):
+    regress = SmallGate(tmp_path, monkeypatch, capsys, [])
+    monkeypatch.setattr(
+        sampled_gate, "list_cases", lambda name: [it for it in list_cases(name) if it.fault.startswith(fault)]
+    )
+    assert regress(source=source, update=True)[0] == 0
+    code, said = regress(*edit, source=source)
+    assert (code, says in said) == (1, True)
+
+
+@pytest.mark.parametrize("algorithm", ["bully", "chang_roberts", "raft"])
+def test_a_follower_crashes_at_another_point_of_each_failover(algorithm):
+    (case,) = (it for it in list_cases(algorithm) if it.fault.startswith("crash:leader+crash:"))
+    delays = set()
+    for rep in range(MIN_TRIALS):
+        times = [fault.time for fault in make_simulation(case, rep).run().fired]
+        delays.add(times[-1] - times[0])
+    assert len(delays) > MIN_TRIALS * 3 / 4
+
+
+# -- cases that are dropped or replaced -----------------------------------------------------------
+
+
+@pytest.mark.parametrize(("algorithm", "sizes"), [("bully", [32]), ("flood_max", [32]), ("paxos", [])])
+def test_a_large_failover_is_not_sampled_if_an_exact_case_has_it(algorithm, sizes):
+    dropped = [it for it in list_cases(algorithm) if it.fault != "none" and is_redundant(algorithm, it)]
+    assert [it.name for it in dropped] == [f" under leader-crash n={n}" for n in sizes]
+    exact = {(scenario.fault, scenario.n) for _, scenario in make_cases(algorithm)}
+    assert all((it.fault, it.n) in exact for it in dropped)
+    assert not any(is_redundant("mine.py:Mine", it) for it in dropped), "a user's claims may change"
+
+
+def test_a_replaced_case_is_compared_until_the_next_update(tmp_path, monkeypatch, capsys):
+    former = "under crash:leader+crash:f1,at=500us n=7"
+    SmallGate(tmp_path, monkeypatch, capsys, ["under none n=4", former])(update=True)
+    regress = SmallGate(tmp_path, monkeypatch, capsys, ["under none n=4"])
+    code, said = regress()
+    assert (code, said.splitlines()[-1], "out of date" in said) == (0, "PASS: 2 cases: 2 unchanged", False)
+    assert str(parse_case_name("ring", f" {former}")).endswith("and a follower just after it")
+    assert "1 dropped" in regress(update=True)[1]

@@ -145,7 +145,7 @@ def test_the_algorithm_of_a_case() -> None:
 
 def test_every_fault_and_parameter_is_tried() -> None:
     faults = {name for name, fault in FAULTS.items() if "algorithms" in fault.applies_to}
-    assert {*SAMPLED_FAULTS, "strike", "cut", "observe", "random-pauses", "drift"} == faults, (
+    assert {*SAMPLED_FAULTS, "strike", "observe", "random-pauses", "drift"} == faults, (
         "see SAMPLED_FAULTS in bench/regress/sampled/cases.py"
     )
     for name, node_class in ALGORITHMS.items():
