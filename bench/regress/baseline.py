@@ -5,6 +5,7 @@ reviewer of a change, which the gate does not compare.
 """
 
 import json
+import os
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -22,6 +23,7 @@ from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import CountSample, Mean, count_messages, is_message_type
 from bench.regress.worst_cases import WORST_FOUND
+from bench.trial.loader.infer_class_name import split_name
 from bench.trial.row import NEW_RULES_SCHEMA
 
 BASELINE = Path("results/baseline.json")  # unless the user names another
@@ -67,6 +69,7 @@ class Baseline(msgspec.Struct):
 
     entries: dict[str, Entry] = {}
     conflicted: list[str] = []  # algorithms that appear in merge conflicts
+    one_sided: list[str] = []  # those of them that only one side of the merge has
 
     @property
     def labels(self) -> list[str]:
@@ -91,8 +94,8 @@ class Baseline(msgspec.Struct):
         if not self.conflicted:
             return
         known = {label: name for name, label in labels.items()}
-        names = ",".join(known.get(label, label) for label in self.conflicted)
-        command = format_command("regress", "-a", names, "--baseline", path)
+        names = [known.get(label) or self.locate(label, path) for label in self.conflicted]
+        command = format_command("regress", "-a", ",".join(names), "--baseline", path)
         if not update:
             problem = f"{str(path)!r} has unresolved merge conflicts"
             raise BadInputError(f"--baseline: {problem}; resolve them with: {command} --update")
@@ -100,6 +103,16 @@ class Baseline(msgspec.Struct):
         if left:
             concern = f"the merge conflicts also concern {left}"
             raise BadInputError(f"--update: {concern}; use: {command} --update")
+
+    def locate(self, label: str, path: Path) -> str:
+        """Return the name that loads an algorithm of the baseline at `path`."""
+        file = identity_of(self.entries, label).file
+        if file is None:
+            return label
+        _, class_name = split_name(label)
+        place = os.path.normpath(path.parent / file)
+        # Without a directory, a program would be taken for a built-in algorithm
+        return f"{place}:{class_name}" if class_name else os.path.join(os.curdir, place)
 
 
 def identity_of(entries: Mapping[str, Entry], label: str) -> Identity:
@@ -139,7 +152,7 @@ def read_baseline(path: Path) -> Baseline:
         check_nesting(text)
         lines = text.splitlines()
         if any(map(CONFLICT_MARKER.fullmatch, lines)):
-            return parse_conflicted(lines)
+            return parse_conflicted(lines, path.resolve().parent)
         raw = msgspec.json.decode(text, type=dict[str, msgspec.Raw])
         entries = {case: decode_entry(case, entry) for case, entry in raw.items()}
     except EntryError as error:
@@ -200,17 +213,34 @@ def normalize_case_name(case: str) -> str:
     return name
 
 
-def parse_conflicted(lines: Sequence[str]) -> Baseline:
-    """Parse both sides of a file with merge conflicts, in whatever way it is formatted."""
+def parse_conflicted(lines: Sequence[str], folder: Path = Path()) -> Baseline:
+    """Parse both sides of a file in `folder` with merge conflicts, however it is formatted."""
     ours, theirs = map(parse_side, split_sides(lines))
-    entries = ours | theirs
+    entries = combine_sides(ours, theirs, folder)
     differing = [case for case in entries if ours.get(case) != theirs.get(case)]
-    for case in ours.keys() & theirs.keys():
-        # One side has already accepted the higher count
-        entries[case] = max(ours[case], theirs[case], key=entry_size)
     # Sides that differ only in their layout leave the markers to be removed all the same
     labels = map(algorithm_label, differing or entries)
-    return Baseline(entries, list(dict.fromkeys(labels)))
+    one_sided = set(map(algorithm_label, ours)) ^ set(map(algorithm_label, theirs))
+    return Baseline(entries, list(dict.fromkeys(labels)), sorted(one_sided))
+
+
+def combine_sides(
+    ours: Mapping[str, Entry], theirs: Mapping[str, Entry], folder: Path
+) -> dict[str, Entry]:
+    """Return entries that allow whatever one side of a merge has accepted."""
+    entries = {**ours, **theirs}
+    for case in ours.keys() & theirs.keys():
+        our, their = ours[case], theirs[case]
+        if isinstance(our, Identity) and isinstance(their, Identity):
+            has_moved = our.file is not None and not (folder / our.file).exists()
+            entries[case] = msgspec.structs.replace(
+                our,
+                file=their.file if has_moved else our.file,
+                known_failures=tuple(dict.fromkeys(our.known_failures + their.known_failures)),
+            )
+        else:
+            entries[case] = max(our, their, key=entry_size)
+    return entries
 
 
 def split_sides(lines: Sequence[str]) -> tuple[str, str]:

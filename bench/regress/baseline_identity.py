@@ -12,13 +12,15 @@ from msgspec.structs import replace
 
 from algorithms import ALGORITHMS
 from bench.regress.added_cases import ADDED_CASES
-from bench.regress.baseline import Baseline, Identity, identity_of
+from bench.regress.baseline import Baseline, Identity, algorithm_label, combine_sides, identity_of
 from bench.regress.renamed_messages import rename_entries, renamed_messages
 from bench.trial.labels import pair, unique_labels
 from bench.trial.loader.infer_class_name import split_name
 from bench.trial.loader.origin import find_origin, is_path, read_content
 from bench.trial.row import SCHEMA
 from bench.trial.scenario import find_algorithm
+
+MIN_LIKENESS = 3  # of an algorithm that a merged branch has renamed, to its former self
 
 
 class Matched(NamedTuple):
@@ -48,11 +50,14 @@ def match_algorithms(stored: Baseline, path: Path, names: Sequence[str], update:
     A copy in another directory is compared with the original, but an `update` gives it entries of
     its own.
     """
+    has_conflict = bool(stored.conflicted)
     matcher = Matcher(stored, path, names)
     matcher.match_same_files()
     matcher.match_moved_files()
     renamed = matcher.match_renamed()
     matcher.match_copies(update)
+    for former, successor in matcher.match_merged().items():
+        stored = retire_entries(stored, former, successor, matcher.folder)
 
     kept = {name: label for name, label in matcher.found.items() if name not in renamed}
     taken = set(stored.labels) - set(renamed.values())
@@ -63,7 +68,25 @@ def match_algorithms(stored: Baseline, path: Path, names: Sequence[str], update:
             pairs = ", ".join(f"{new} with {old}" for old, new in kinds.items())
             matcher.notes.append(f"renamed messages are compared by how they are sent: {pairs}")
         stored = rename_entries(stored, former, labels[name], kinds)
+    if has_conflict and not stored.conflicted:
+        # Only a deleted algorithm was in conflict, so an update of any other removes the markers
+        stored = replace(stored, conflicted=[labels[name] for name in names])
     return Matched(stored, {name: labels[name] for name in names}, matcher.notes)
+
+
+def retire_entries(stored: Baseline, former: str, successor: str | None, folder: Path) -> Baseline:
+    """Return a baseline without a label that one side of a merge has renamed or deleted.
+
+    What the other side has accepted under that label passes to its successor.
+    """
+    entries = {case: it for case, it in stored.entries.items() if algorithm_label(case) != former}
+    conflicted = [label for label in stored.conflicted if label != former]
+    if successor is None:
+        return Baseline(entries, conflicted)
+    own = {case: it for case, it in stored.entries.items() if case not in entries}
+    inherited = rename_entries(Baseline(own), former, successor, {}).entries
+    conflicted = list(dict.fromkeys([*conflicted, successor]))
+    return Baseline(combine_sides(inherited, entries, folder), conflicted)
 
 
 def choose_new_labels(names: Sequence[str], taken: set[str]) -> dict[str, str]:
@@ -82,6 +105,7 @@ class Matcher:
         self.folder = path.resolve().parent
         self.ours = {name: identify(name, path) for name in names}
         self.theirs = {label: identity_of(stored.entries, label) for label in stored.labels}
+        self.one_sided = stored.one_sided
         self.found = dict[str, str]()  # the label of each algorithm
         self.notes = list[str]()
 
@@ -116,7 +140,10 @@ class Matcher:
         if not names:
             return {}
         orphans = [label for label in self.free_labels if not self.exists(label)]
-        likeness = {both: self.count_likeness(*both) for both in product(names, orphans)}
+        likeness = {
+            (name, label): count_likeness(name, self.ours[name], label, self.theirs[label])
+            for name, label in product(names, orphans)
+        }
         renamed = dict[str, str]()
         for (name, label), score in likeness.items():
             rivals = [likeness[name, other] for other in orphans if other != label]
@@ -141,12 +168,26 @@ class Matcher:
                 self.notes.append(f"{name} has no entries, and is compared with {original}")
                 self.found[name] = label
 
-    def count_likeness(self, name: str, label: str) -> int:
-        """Count what an algorithm shares with a stored one: file, directory, class and messages."""
-        ours, theirs = self.ours[name], self.theirs[label]
-        file, former = PurePath(ours.file or name), PurePath(theirs.file or label)
-        shared = [file == former, file.parent == former.parent, class_of(name) == class_of(label)]
-        return sum(shared) + (ours.messages == theirs.messages)
+    def match_merged(self) -> dict[str, str | None]:
+        """Map each label that one side of a merge has removed to its new label, or to None."""
+        successors = dict[str, str | None]()
+        for former in self.one_sided:
+            if former in self.free_labels and not self.exists(former):
+                successor = successors[former] = self.find_successor(former)
+                fate = f"is now {successor}" if successor else "no longer exists"
+                self.notes.append(f"{former}, which one side of the merge has, {fate}")
+        return successors
+
+    def find_successor(self, former: str) -> str | None:
+        """Return the label to which one side of a merge has renamed another, if that is clear."""
+        likeness = dict[str, int]()
+        for label in filter(self.exists, self.theirs):
+            shared = count_likeness(label, self.theirs[label], former, self.theirs[former])
+            # Git puts the new entries into the conflict only if they take the place of the old
+            likeness[label] = shared + (label in self.one_sided)
+        most = max([MIN_LIKENESS, *likeness.values()])
+        best = [label for label, score in likeness.items() if score == most]
+        return best[0] if len(best) == 1 else None
 
     def exists(self, label: str) -> bool:
         """Return whether the code that a label stands for is still there. This runs none of it."""
@@ -161,6 +202,13 @@ class Matcher:
         folders = {self.folder, Path.cwd()}
         files = (file for folder in folders for file in folder.rglob(PurePath(place).name))
         return any(defines(file, class_name) for file in files)
+
+
+def count_likeness(name: str, ours: Identity, label: str, theirs: Identity) -> int:
+    """Count what an algorithm shares with a stored one: file, directory, class and messages."""
+    file, former = PurePath(ours.file or name), PurePath(theirs.file or label)
+    shared = [file == former, file.parent == former.parent, class_of(name) == class_of(label)]
+    return sum(shared) + (ours.messages == theirs.messages)
 
 
 def class_of(name: str) -> str:
