@@ -234,10 +234,14 @@ def combine_sides(
         our, their = ours[case], theirs[case]
         if isinstance(our, Identity) and isinstance(their, Identity):
             has_moved = our.file is not None and not (folder / our.file).exists()
+            known_in = dict(our.known_in)
+            for defect, scopes in their.known_in.items():
+                known_in[defect] = tuple(sorted({*known_in.get(defect, ()), *scopes}))
             entries[case] = msgspec.structs.replace(
                 our,
                 file=their.file if has_moved else our.file,
                 known_failures=tuple(dict.fromkeys(our.known_failures + their.known_failures)),
+                known_in=known_in,
             )
         else:
             entries[case] = max(our, their, key=entry_size)

@@ -197,9 +197,8 @@ def format_reservations(results: Sequence[CaseResult]) -> str:
     parts = [f"{what} in {pluralize(count, 'case')}" for what, count in counts.items() if count]
     text = f"; {' and '.join(parts)}, which does not fail" if parts else ""
     if deferred := list_deferred(results):
-        text += (
-            f"; a violation in {pluralize(len(deferred), 'case')}, which fails only under --update"
-        )
+        cases = pluralize(len(deferred), "case")
+        text += f"; a violation in {cases}, which fails only under --update"
     return text
 
 
@@ -217,7 +216,7 @@ def print_deferred(path: Path, results: Sequence[CaseResult]) -> None:
         if result.deferred and result.deferred.rerun:
             click.echo(f"run this election: {result.deferred.rerun}")
     if first:
-        click.echo(f"the release that wrote {path} did not check this, so the gate passes")
+        click.echo(f"the release that wrote {path} did not check this, so it is only a warning")
 
 
 def format_update_request(results: Sequence[CaseResult], is_renamed: bool) -> str:

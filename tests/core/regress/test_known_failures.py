@@ -92,6 +92,17 @@ def test_an_update_forgets_where_a_failure_is_repaired(make_gate):
     assert regress(IN_LAZY_MODE, AMONG_THREE)[0] == 1
 
 
+def test_a_merge_keeps_the_failures_that_either_branch_has_recorded(make_gate):
+    regress = make_gate("under none n=3", "[mode=lazy] under none n=5")
+    sides = []
+    for known in (IN_LAZY_MODE, AMONG_THREE):
+        BASELINE.unlink(missing_ok=True)
+        regress(known, update=True, because="it hangs")
+        sides.append(BASELINE.read_text())
+    BASELINE.write_text("<<<<<<< HEAD\n{}=======\n{}>>>>>>> other\n".format(*sides))
+    assert regress(IN_LAZY_MODE, AMONG_THREE, update=True)[0] == 0
+
+
 def test_other_random_numbers_pass_with_a_hang_in_one_of_fifty_failovers(make_gate):
     regress = make_gate(CRASH, "[mode=lazy] under leader-crash n=7")
     rare = "survivors in (4, 6) and chance < 0.02"
