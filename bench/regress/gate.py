@@ -26,6 +26,7 @@ from bench.regress.exact_cases import WorstFound
 from bench.regress.exact_checks import HEARTBEATS_CASE, check_cases, check_lease
 from bench.regress.judge import judge_case, withhold_praise
 from bench.regress.measurements import ExactMeasurement, GoneCase, WorstMeasurement
+from bench.regress.sampled.known_failures import FAULT_FREE, FAULTY
 from bench.regress.sampled.samples import CountSample
 from bench.regress.sampled.traffic import count_shown
 from bench.regress.sampled_gate import SampledGate, SampleJob
@@ -134,11 +135,16 @@ def compare_cases(
     update: bool = False,
 ) -> Iterator[tuple[CaseResult, Scenario | None]]:
     """Judge exact and worst cases. One without a count is no case, unless it had one."""
+    scopes = chain(*identity_of(known, label).known_in.values())
+    has_known_failure = not {FAULT_FREE, FAULTY}.isdisjoint(scopes)
     for measured, scenario in checked:
+        has_lapsed = isinstance(measured, ExactMeasurement) and measured.lapse
+        # Chance decides whether a known failure is among the few seeds of a case with a fault
+        if has_lapsed and has_known_failure and scenario and scenario.faults:
+            continue
         if measured.wrong and not update and not would_have_run(known, label + measured.name):
             measured = replace(measured, is_new_check=True)
         result = compare_case(measured, name, label, known)
-        has_lapsed = isinstance(measured, ExactMeasurement) and measured.lapse
         if result.violation or not has_lapsed:
             yield result, scenario
 

@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from bench.regress import gate, renewal
-from bench.regress.baseline import read_baseline, write_baseline
+from bench.regress.baseline import Identity, read_baseline, write_baseline
 from bench.regress.exact_checks import check_heartbeats, check_recovery
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.new_samples import OUTSIDE_MODEL, LeftOut, sample_new_case
@@ -152,6 +152,17 @@ def test_an_exact_case_that_loses_its_count_is_broken(tmp_path, source, edit, ch
     (result,) = compare({"mine return n=4": 1, "mine heartbeats n=5": 1})
     assert (result.status, reason in result.wrong[0]) == ("broken", True)
     assert compare({}) == [], "it is no case unless the baseline has it"
+
+
+@pytest.mark.parametrize(("scope", "statuses"), [("under a fault", []), ("[victory=wait] under a fault", ["broken"])])
+def test_a_known_failure_may_take_the_exact_count_of_a_recovery(tmp_path, scope, statuses):
+    (tmp_path / "mine.py").write_text(f"{BULLY}\n    def win(self): self.rng.random() < 0.1 or super().win()\n")
+    name = f"{tmp_path}/mine.py:Mine"
+    known = {
+        "mine return n=4": 1,
+        "mine is": Identity((), known_failures=("deadlock",), known_in={"deadlock": (scope,)}),
+    }
+    assert [it.status for it, _ in gate.compare_cases(check_recovery(name), name, "mine", known)] == statuses
 
 
 def test_an_endless_trial_does_not_hide_a_rise():
