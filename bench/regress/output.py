@@ -15,13 +15,16 @@ from bench._support.text_files import escape_controls
 from bench._support.text_tables import as_markdown, make_table, print_table
 from bench._support.verdict import Decision
 from bench.regress.baseline import BASELINE, Baseline, algorithm_label, identity_of
+from bench.regress.case_result import CaseResult, Status
 from bench.regress.election_table import (
     ELECTIONS,
     name_without_size,
     tabulate_elections,
 )
-from bench.regress.exact_cases import CaseResult, Status
 from bench.regress.growth import fit_growth, show_growth
+from bench.regress.judge import NEVER_ELECTS, can_accept
+from bench.regress.measurements import ExactMeasurement
+from bench.regress.renewal import list_shifted
 from bench.regress.reported_counts import (
     baseline_count,
     current_count,
@@ -30,7 +33,6 @@ from bench.regress.reported_counts import (
 )
 from bench.regress.sampled.mean_comparison import format_count
 from bench.regress.sampled.samples import Measure
-from bench.regress.sampled_checks import NEVER_ELECTS
 from bench.regress.show_side_by_side import list_changes
 from bench.trial.undeclared_knowledge import add_knowledge_hint
 
@@ -52,7 +54,10 @@ MAX_LISTED_CASES = 5  # of one status in Markdown
 
 def describe_case(result: CaseResult, brief: bool = False) -> str:
     """Format the result of a case as one line, with only its main reason if `brief`."""
-    line = f"{MARKS.get(result.status, 'ok  ')} {result.name}: "
+    mark = MARKS.get(result.status, "ok  ")
+    if result.deferred and not result.fails:
+        mark = "warning"
+    line = f"{mark} {result.name}: "
     line += format_reason(result, brief) or format_agreement(result)
     return escape_controls(line).replace("\n", "\\n")
 
@@ -65,13 +70,18 @@ def format_reason(result: CaseResult, brief: bool = False) -> str:
         return f"on real processes: {result.invalid}"
     if result.status == Status.LEFT_OUT:
         return f"{result.left_out}"
-    reasons = result.wrong or result.changes
+    deviation = result.deviation
+    reasons = deviation.reasons
     if brief:
-        reasons = [str(result.increase)] if result.increase else reasons[:1]
+        reasons = [str(deviation.increase)] if deviation.increase else reasons[:1]
+    if not reasons:
+        return ""
     why = "; ".join(reasons)
-    if why and result.when:
-        why += f", in {result.when}"
-    return f"{why}; {result.together}" if why and result.together else why
+    if result.measured.when:
+        why += f", in {result.measured.when}"
+    if deviation is result.move and result.move.together:
+        why += f"; {result.move.together}"
+    return why
 
 
 def format_agreement(result: CaseResult) -> str:
@@ -80,11 +90,9 @@ def format_agreement(result: CaseResult) -> str:
     note = explain_count(result)
     if now is None:
         return note or "not counted"
-    if result.agreement is not None:
-        source = result.agreement
-    elif result.proven:
-        source = "as the theorem says"
-    elif result.varies and now == before:
+    if isinstance(result.measured, ExactMeasurement) and result.measured.proven:
+        source = result.measured.agreement or "as the theorem says"
+    elif result.comparison and now == before:
         source = "as before"
     elif before is not None:
         source = f"{before} in the baseline"
@@ -105,7 +113,8 @@ def select_cases(results: Iterable[CaseResult], *statuses: Status) -> list[CaseR
 def severity(result: CaseResult) -> tuple[bool, bool, bool, int, float]:
     """Rank a case: a violation, what `--show` can print, the user's own settings, the smallest."""
     is_own = result.has_declared_parameters
-    return bool(result.wrong), bool(result.when), is_own, -result.n, -(result.messages or 0)
+    can_show = bool(result.measured.when)
+    return bool(result.wrong), can_show, is_own, -result.n, -(result.count.now or 0)
 
 
 def first_by_algorithm(results: Iterable[CaseResult], *statuses: Status) -> list[CaseResult]:
@@ -149,15 +158,16 @@ def show_outcome(results: Sequence[CaseResult], names: Iterable[str], verbose: b
     for result in list_slowest(results):
         click.echo(escape_controls(f"slower {result.name}: {result.slower}"))
     for result in first_by_algorithm(filter(has_begun_to_hang, passing), Status.UNCHANGED):
-        assert result.sample is not None
-        trials = f"{result.sample.unfinished} of {result.sample.trials} trials"
+        sample = result.count.sample
+        assert sample is not None
+        trials = f"{sample.unfinished} of {sample.trials} trials"
         hangs = f"{trials} do not end, and none before; that may be chance"
         click.echo(escape_controls(f"unfinished {result.name}: {hangs}"))
 
 
 def has_begun_to_hang(result: CaseResult) -> bool:
     """Return whether some trials of a case reach a limit, and none of the baseline's did."""
-    before, now = result.sample_before, result.sample
+    before, now = result.sample_before, result.count.sample
     if before is None or now is None or result.defects:
         return False
     return now.unfinished > before.unfinished == 0
@@ -180,17 +190,47 @@ def format_reservations(results: Sequence[CaseResult]) -> str:
     """Format the end of a verdict, which counts what is bad and fails nothing; it may be empty."""
     passing = [result for result in results if not result.fails]
     counts = {
-        "a known failure": sum(bool(result.defects) for result in passing),
+        "a known failure": sum(bool(it.defects) and not it.deferred for it in passing),
         "new endless trials": sum(map(has_begun_to_hang, passing)),
         "longer downtime": sum(result.slower is not None for result in results),
     }
     parts = [f"{what} in {pluralize(count, 'case')}" for what, count in counts.items() if count]
-    return f"; {' and '.join(parts)}, which does not fail" if parts else ""
+    text = f"; {' and '.join(parts)}, which does not fail" if parts else ""
+    if deferred := list_deferred(results):
+        cases = pluralize(len(deferred), "case")
+        text += f"; a violation in {cases}, which fails only under --update"
+    return text
+
+
+def list_deferred(results: Iterable[CaseResult]) -> list[CaseResult]:
+    """List the cases that pass only because a check is newer than the baseline, by severity."""
+    deferred = [result for result in results if result.deferred and not result.fails]
+    return sorted(deferred, key=severity, reverse=True)
+
+
+def print_deferred(path: Path, results: Sequence[CaseResult]) -> None:
+    """Print a violation of each algorithm that the release of the baseline would not have found."""
+    first = first_by_algorithm(list_deferred(results), *Status)
+    for result in first:
+        click.echo(describe_case(result, brief=True))
+        if result.deferred and result.deferred.rerun:
+            click.echo(f"run this election: {result.deferred.rerun}")
+    if first:
+        click.echo(f"the release that wrote {path} did not check this, so it is only a warning")
+
+
+def format_update_request(results: Sequence[CaseResult], is_renamed: bool) -> str:
+    """Format the end of a verdict that asks for `--update` although no status does; or nothing."""
+    if judge_cases(results) == Decision.FAIL:
+        return ""
+    if list_shifted(results):
+        return "; some trials rose and others fell, which hides small rises until you run --update"
+    return "; the baseline has the old names until you run --update" if is_renamed else ""
 
 
 def list_changed(results: Sequence[CaseResult]) -> list[str]:
     """List the algorithms that send more or fewer messages than in the baseline, or are slower."""
-    return list(dict.fromkeys(it.algorithm for it in results if it.changes or it.slower))
+    return list(dict.fromkeys(it.algorithm for it in results if it.move.reasons or it.slower))
 
 
 def print_baseline_gaps(
@@ -213,7 +253,7 @@ def print_baseline_gaps(
         return
     elif outdated := select_cases(results, Status.BETTER, Status.NEW, Status.GONE):
         click.echo(f"{path} is out of date in {format_totals(outdated)}; {risk}")
-    elif saving := sum(result.saves_heartbeats for result in results):
+    elif saving := sum(it.comparison.saves_heartbeats for it in results if it.comparison):
         cases = pluralize(saving, "case")
         click.echo(f"{path} is out of date in {cases} with fewer heartbeats; {risk}")
 
@@ -233,7 +273,9 @@ def list_uncompared(results: Sequence[CaseResult], path: Path) -> list[str]:
 def lacks_uptime(result: CaseResult) -> bool:
     """Return whether more heartbeats fail a case whose baseline lacks the time with a leader."""
     before = result.sample_before
-    return result.measure == Measure.HEARTBEATS and before is not None and before.uptime is None
+    return (
+        result.move.measure == Measure.HEARTBEATS and before is not None and before.uptime is None
+    )
 
 
 def print_known_failures(
@@ -242,18 +284,20 @@ def print_known_failures(
     """Print the recorded defects, since a PASS would hide them."""
     for name, label in labels.items():
         own = [it for it in results if it.algorithm == name]
-        seen = Counter(defect for it in own if not it.wrong for defect in it.defects)
+        excused = [it for it in own if not (it.violation or it.deferred)]
+        seen = Counter(defect for it in excused for defect in it.defects)
         for defect, count in seen.items():
             click.echo(f"known failure of {name}: {defect}, in {pluralize(count, 'case')}")
-        if not any(it.fails for it in own):
+        if not any(it.fails or it.deferred for it in own):
             for defect in set(identity_of(stored.entries, label).known_failures) - seen.keys():
-                click.echo(f"the known {defect} of {name} no longer occurs; --update removes it")
+                hint = "--update removes it, unless further trials have it"
+                click.echo(f"the known {defect} of {name} no longer occurs; {hint}")
 
 
 def print_way_to_accept(path: Path, results: Sequence[CaseResult]) -> None:
     """Print the options that accept the failing cases, if they can."""
     broken = select_cases(results, Status.BROKEN)
-    if judge_cases(results) == Decision.FAIL and all(it.is_recordable for it in broken):
+    if judge_cases(results) == Decision.FAIL and can_accept(broken):
         aim = "record a known failure" if any(it.defects for it in broken) else "accept this"
         click.echo(f"to {aim} in {path}, add: --update --because 'REASON'")
 
@@ -265,9 +309,9 @@ def print_source_changes(name: str, path: Path, first: CaseResult) -> None:
     changes = list_changes(name, path)
     if changes:
         click.echo(f"{name} has changed since {path} was written: {'; '.join(changes[:3])}")
-    if first.rerun:
-        click.echo(f"run this election: {first.rerun}")
-    elif first.when:
+    if first.violation and first.violation.rerun:
+        click.echo(f"run this election: {first.violation.rerun}")
+    elif first.measured.when:
         click.echo(f"see such an election before and now: {format_show_command(first, path)}")
 
 
@@ -284,12 +328,13 @@ def format_show_command(result: CaseResult, path: Path) -> str:
 
 def case_as_json(result: CaseResult) -> dict[str, object]:
     """Return the entry of a case in the object of `--json`."""
+    has_reason = result.fails or result.invalid or result.deferred
     return {
         "case": result.name,
         "algorithm": result.algorithm,
         "verdict": judge_cases([result]),
         "status": result.status,
-        "reason": format_reason(result) if result.fails or result.invalid else result.left_out,
+        "reason": format_reason(result) if has_reason else result.left_out,
         "messages": current_count(result),
         "baseline": baseline_count(result),
         "slower": result.slower,
@@ -306,6 +351,11 @@ def write_gate_junit(path: Path, results: Sequence[CaseResult]) -> None:
         is_skipped = result.status in (Status.GONE, Status.LEFT_OUT)
         if is_skipped or judge_cases([result]) != Decision.PASS:
             reasons = result.wrong or [format_reason(result)]
+            if result.deviation.increase:  # the others may begin with a mere reply to it
+                reasons = [format_reason(result, brief=True), *reasons]
+        elif result.deferred:
+            is_skipped = True
+            reasons = [f"fails only under --update: {format_reason(result)}"]
         elif result.status in (Status.NOT_COMPARED, Status.NEW) and not result.proven:
             is_skipped = True
             why = result.not_compared or "the baseline lacks the case"
@@ -366,10 +416,13 @@ def format_headline(results: Sequence[CaseResult], baseline: Path) -> str:
     for first in select_cases(results, *FAILING)[:1]:
         reason = f"{first.name}: {format_reason(first, brief=True)}"
         lines.append(f"Start with {escape_markdown(reason)}")
-        if first.rerun:
-            lines.append(f"Run it: {quote_markdown(first.rerun)}")
-        elif first.when:
+        if first.violation and first.violation.rerun:
+            lines.append(f"Run it: {quote_markdown(first.violation.rerun)}")
+        elif first.measured.when:
             lines.append(f"See it: {quote_markdown(format_show_command(first, baseline))}")
+    for first in list_deferred(results)[:1]:
+        reason = f"{first.name}: {format_reason(first, brief=True)}"
+        lines.append(f"Fails only under `--update`: {escape_markdown(reason)}")
     if table := tabulate_elections(results, list_changed(results)):
         lines.append(as_markdown(table))
     return "\n\n".join(lines)
@@ -380,8 +433,9 @@ def tabulate_counts(results: Sequence[CaseResult]) -> str:
     rows = []
     for result in results:
         now = format_current_count(result)
-        if not result.is_stopped and (note := explain_count(result)):
+        if not result.count.is_stopped and (note := explain_count(result)):
             now += f" ({note})"
-        rows.append((result.name, format_count(baseline_count(result)), now, format_reason(result)))
+        before = format_count(baseline_count(result))
+        rows.append((result.name, before, now, format_reason(result, brief=True)))
     columns = ("case", "messages in the baseline", "messages now", "what changed")
     return as_markdown(make_table(columns, rows))

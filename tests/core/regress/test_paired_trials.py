@@ -7,12 +7,13 @@ import pytest
 
 from bench.errors import BadInputError
 from bench.regress.baseline import read_baseline
-from bench.regress.exact_cases import Status
+from bench.regress.case_result import Status
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.paired_comparison import Z_THRESHOLD, Direction, Pair, Pairs, z_score
 from bench.regress.sampled.samples import Measure, summarize
-from bench.regress.sampled_checks import compare_samples, compare_together, report_comparison
+from bench.regress.sampled_checks import compare_samples, compare_together
 from tests.helpers.gate import BASELINE, SmallGate
+from tests.helpers.gate_results import judge_comparison
 
 BID = "self.send(NEXT, Token(self.id))"
 CASE = "mine.py:LCR under none n=5"
@@ -26,13 +27,12 @@ def pair(before, now, first_seed=0):
 
 def judge(*cases, faults=()):
     """Return the status of each case, which is given as the messages of its trials before and now."""
-    comparisons = []
+    comparisons = {}
     for number, sides in enumerate(cases):
         case = SampledCase("ring", 6, faults[number] if faults else "none", seed=100 * number)
         before, now = (summarize(case, [{"Ask": it, "failed": 0} for it in side]) for side in sides)
-        comparisons.append(compare_samples("ring", case, before, now, limit=5))
-    compare_together(comparisons)
-    return [report_comparison(it).status for it in comparisons]
+        comparisons[case] = compare_samples(case, before, now, limit=5)
+    return [judge_comparison("ring", it).status for it in compare_together(comparisons).values()]
 
 
 def draw(rng, factor=1.0):
@@ -132,11 +132,38 @@ def test_small_rises_add_up_although_each_is_followed_by_an_update(regress):
     assert "add: --update --because" in regress(*add(0.3))[1]
 
     assert regress(*add(0.06), update=True, because="a probe")[0] == 0
-    assert read_baseline(BASELINE).entries["mine.py:LCR rose because"] == "a probe"
+    assert read_baseline(BASELINE).entries["mine.py:LCR rose because"].startswith("a probe (worst: under none n=5: ")
     regress(*add(0.3), update=True, because="more probes")
     assert "1 better" in regress()[1]
     regress(update=True)
     assert regress(*add(0.3))[0] == 1, "the better trials were stored"
+
+
+SOMETIMES = f"{BID}; self.rng.random() < RATE and self.send(NEXT, Token(0))"
+DRAWS_FIRST = (BID, f"self.rng.random(); {BID}")
+ASKS_FOR_UPDATE = "some trials rose and others fell, which hides small rises until you run --update"
+
+
+def test_an_update_pairs_the_trials_again_after_the_random_numbers_have_shifted(regress):
+    usual, risen = ((BID, SOMETIMES.replace("RATE", rate)) for rate in ("0.4", "0.65"))
+    regress(*usual, update=True, because="a probe")
+    assert regress(*risen)[0] == 1
+
+    code, said = regress(*usual, *DRAWS_FIRST)
+    assert (code, said.splitlines()[-1]) == (0, f"PASS: 1 case: 1 unchanged; {ASKS_FOR_UPDATE}")
+    assert regress(*risen, *DRAWS_FIRST)[0] == 0, "that rise is too small for trials that are not paired"
+
+    assert regress(*usual, *DRAWS_FIRST, update=True)[1].endswith("1 case: 1 changed\n")
+    assert regress(*usual, *DRAWS_FIRST)[1].endswith("PASS: 1 case: 1 unchanged\n")
+    assert regress(*risen, *DRAWS_FIRST)[0] == 1
+
+
+@pytest.mark.parametrize("rename", [("LCR", "Ring"), ("Token", "Bid", "on_token", "on_bid")], ids=["class", "message"])
+def test_the_last_line_asks_for_an_update_after_a_rename(regress, rename):
+    assert regress(*rename)[1].endswith("1 unchanged; the baseline has the old names until you run --update\n")
+    assert regress(BID, f"{BID}; {BID}", *rename)[1].endswith("FAIL: 1 case: 1 worse\n")
+    regress(*rename, update=True)
+    assert regress(*rename)[1].endswith("PASS: 1 case: 1 unchanged\n")
 
 
 def test_one_storm_is_worse_and_an_update_stores_its_real_count(regress):
