@@ -115,6 +115,7 @@ def check_case(name: str, scenario: Scenario) -> ExactMeasurement:
         when=f"an election of {scenario.n} nodes in which {CASE_DESCRIPTIONS[kind]}",
         increase=increase_over_theorem(checked.sent, checked.expected),
         is_stopped=checked.row.stop not in COMPLETE,
+        is_outside_model=bool(checked.row.withheld),
     )
 
 

@@ -25,7 +25,7 @@ from bench.regress.complexity_limits import Budget, check_scaling
 from bench.regress.exact_cases import WorstFound
 from bench.regress.exact_checks import HEARTBEATS_CASE, check_cases, check_lease
 from bench.regress.judge import judge_case, withhold_praise
-from bench.regress.measurements import ExactMeasurement, GoneCase, WorstMeasurement
+from bench.regress.measurements import ExactMeasurement, GoneCase, LeftOutCase, WorstMeasurement
 from bench.regress.sampled.known_failures import FAULT_FREE, FAULTY
 from bench.regress.sampled.samples import CountSample
 from bench.regress.sampled.traffic import count_shown
@@ -158,6 +158,9 @@ def compare_case(
     """Judge a case under the label of its algorithm; an exact one with the baseline's count."""
     measured = replace(measured, name=label + measured.name, algorithm=name)
     before = known.get(measured.name)
+    # An election that succeeded in the baseline still has to
+    if isinstance(measured, ExactMeasurement) and measured.is_outside_model and before is None:
+        return judge_case(LeftOutCase(name=measured.name, algorithm=name, reason=measured.wrong[0]))
     if isinstance(measured, WorstMeasurement) or measured.varies or not isinstance(before, int):
         return judge_case(measured)
     if needs_old_setting(name, measured.name, identity_of(known, label).schema):

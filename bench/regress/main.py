@@ -34,6 +34,7 @@ from bench.regress.output import (
     case_as_json,
     describe_case,
     first_by_algorithm,
+    format_record_command,
     format_reservations,
     format_totals,
     format_update_request,
@@ -51,6 +52,7 @@ from bench.regress.output import (
 from bench.regress.renewal import Renewal, renew_entries
 from bench.regress.show_side_by_side import format_side_by_side
 from bench.regress.verdict_output import conclude, note_missing_parity
+from bench.runs.added_algorithms import load_added
 from bench.runs.engine_registry import load_algorithms
 from bench.runs.parse_options import read_algorithms
 from bench.trial.scenario import find_algorithm
@@ -117,8 +119,16 @@ def run_and_judge(  # noqa: PLR0913
 
 
 def read_names(algorithms: str | None) -> tuple[str, ...]:
-    """Load the algorithms to check, and return their names."""
-    return tuple(load_algorithms(read_algorithms(algorithms or "all")))
+    """Load the algorithms to check, and return their names.
+
+    By default, those are the built-in ones, and those that a user has added to `algorithms/`.
+    """
+    if algorithms:
+        return tuple(load_algorithms(read_algorithms(algorithms)))
+    added = load_added()
+    if added.problems:
+        raise BadInputError(added.problems[0])
+    return (*ALGORITHMS, *added.names)
 
 
 def check_combination(options: Options) -> None:
@@ -195,11 +205,16 @@ def check_baseline(path: Path, stored: Baseline, labels: Mapping[str, str], must
         return
     if not path.exists():
         raise BadInputError(f"--baseline: there is no file {str(path)!r}; --update writes one")
+    if unrecorded := list_unrecorded(stored, labels):
+        lacks = f"{str(path)!r} has no case of {unrecorded[0]!r}"
+        command = format_record_command(unrecorded, path)
+        raise BadInputError(f"--baseline: {lacks}; record its counts with: {command}")
+
+
+def list_unrecorded(stored: Baseline, labels: Mapping[str, str]) -> list[str]:
+    """List the algorithms that have no entry in the baseline."""
     known = set(stored.labels)
-    for name, label in labels.items():
-        if label not in known:
-            lacks = f"{str(path)!r} has no case of {name!r}"
-            raise BadInputError(f"--baseline: {lacks}; --update puts them there")
+    return [name for name, label in labels.items() if label not in known]
 
 
 # -- running and judging -------------------------------------------------------------------------
@@ -277,6 +292,10 @@ def print_summary(
     print_known_failures(stored, labels, results)
     if path.exists():
         print_baseline_gaps(path, stored, labels, results)
+        if unrecorded := list_unrecorded(stored, labels):
+            command = format_record_command(unrecorded, path)
+            lacks = f"the baseline lacks {', '.join(unrecorded)}"
+            totals += f"; {lacks}, so record its counts with: {command}"
     else:
         totals += f"; there is no baseline {path} to compare with, and --update writes one"
     for result in first_by_algorithm(results, *FAILING):

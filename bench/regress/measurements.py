@@ -51,6 +51,7 @@ class ExactMeasurement(NamedCase, frozen=True, kw_only=True):
     # Counts by type that real processes must reproduce, if no theorem gives them
     counts: Counter[str] = msgspec.field(default_factory=Counter)
     stall: str | None = None  # why real processes could not confirm the count
+    is_outside_model: bool = False  # whether it is `wrong` for want of what the suite withheld
 
 
 class WorstMeasurement(NamedCase, frozen=True, kw_only=True):
@@ -93,7 +94,7 @@ class SampledMeasurement(NamedCase, frozen=True, kw_only=True):
 
 
 class LeftOutCase(NamedCase, frozen=True, kw_only=True):
-    """A sampled case that no baseline holds, because too many of its elections fail."""
+    """A case that no baseline holds, because too many of its elections fail."""
 
     reason: str
 

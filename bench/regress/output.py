@@ -315,6 +315,12 @@ def print_source_changes(name: str, path: Path, first: CaseResult) -> None:
         click.echo(f"see such an election before and now: {format_show_command(first, path)}")
 
 
+def format_record_command(names: Sequence[str], path: Path) -> str:
+    """Return the command that records some algorithms, and leaves all other entries alone."""
+    baseline = () if path == BASELINE else ("--baseline", path)
+    return format_command("regress", "-a", ",".join(names), *baseline, "--update")
+
+
 def format_show_command(result: CaseResult, path: Path) -> str:
     """Return the `--show` command for a case and the baseline at `path`."""
     words: list[object] = ["-a", result.algorithm]

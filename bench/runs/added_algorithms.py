@@ -34,7 +34,7 @@ def load_added() -> Added:
             with redirect_stdout(sys.stderr):
                 added.names.extend(_load_file(file))
         except (BadInputError, ValueError) as error:
-            added.problems.append(f"algorithms/{file.name} is left out: {error}")
+            added.problems.append(f"algorithms/{file.name} cannot run: {error}")
     return added
 
 

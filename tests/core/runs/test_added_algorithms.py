@@ -1,6 +1,7 @@
 """A file in the checkout's `algorithms/` is listed and benchmarked, with no other edit."""
 
 import json
+import shlex
 import sys
 from pathlib import Path
 
@@ -18,9 +19,10 @@ from bench.trial.labels import pair
 from bench.trial.loader import added_files
 from bench.trial.loader.origin import find_origin, origins
 from bench.trial.loader.user_code import is_users_file
-from bench.trial.resolve import forget_loaded
+from bench.trial.resolve import forget_loaded, refresh
 from tests import ROOT
-from tests.helpers.in_process import refusal, succeed
+from tests.helpers.gate import SmallGate
+from tests.helpers.in_process import invoke, refusal, succeed
 
 LCR = (ROOT / "bench/docs/programs/lcr.py").read_text()
 NAME = "algorithms.lcr:LCR"
@@ -178,6 +180,31 @@ def test_a_run_resumes_without_a_file_that_was_added_since(added):
 
 def test_runs_pair_it_with_the_same_file_given_by_its_path():
     assert pair([NAME], ["lcr.py:LCR", "other.py:LCR"]) == {NAME: "lcr.py:LCR"}
+
+
+def test_the_gate_refuses_a_file_that_cannot_run(added):
+    (added / "mine.py").write_text("def broken(:")
+    assert refusal("regress").startswith("algorithms/mine.py cannot run: ")
+
+
+def test_the_gate_says_how_to_record_it_and_then_fails_doubled_sends(added, tmp_path, monkeypatch, capsys):
+    SmallGate(tmp_path, monkeypatch, capsys, ["under none n=5"])
+    monkeypatch.setattr("bench.regress.main.ALGORITHMS", ["ring"])
+    monkeypatch.setattr("bench.regress.gate.check_scaling", lambda *_: ())
+    succeed("regress", "-a", "ring", "--update")
+    baseline = tmp_path / "results/baseline.json"
+    before = json.loads(baseline.read_text())
+
+    *_, verdict = succeed("regress").stdout.splitlines()
+    _, *words = shlex.split(verdict.partition("record its counts with: ")[2])
+    succeed(*words)
+    assert before.items() < json.loads(baseline.read_text()).items()
+    assert "record" not in succeed("regress").stdout
+
+    send = "self.send(NEXT, Token(self.id))"
+    (added / "lcr.py").write_text(LCR.replace(send, f"{send}; {send}"))
+    refresh()
+    assert invoke("regress").exit_code == 1
 
 
 def test_an_entry_of_the_catalogue_needs_no_claims(monkeypatch):

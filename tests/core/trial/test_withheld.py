@@ -4,6 +4,8 @@ import pytest
 from election_bench import ElectionBenchWarning
 
 from bench.engines.simulate.run_trial import Simulate
+from bench.regress.exact_checks import check_case
+from bench.regress.gate import compare_case
 from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.trial.measure_row import make_row
 from bench.trial.undeclared_knowledge import list_timing_hints
@@ -68,6 +70,14 @@ def test_run_says_why_and_passes(tmp_path):
     words = ("-a", HALTING, "-n", "4", "--dead", "1", "-f", "none", "-t", "1", "-e", "simulate", "--no-report")
     done = bench("run", *words, "-o", "run", cwd=tmp_path)
     assert "outside the model, because the failure detector never reported the nodes of --dead" in done.stderr
+
+
+@pytest.mark.parametrize(("before", "status"), [(None, "left out"), (3, "broken")])
+def test_the_gate_leaves_out_an_exact_case_unless_the_baseline_has_it(before, status):
+    name = f"{FILE}:Counted"
+    measured = check_case(" strongest-dead n=3", make_scenario(name, 3, dead=(2,)))
+    known = {} if before is None else {"label strongest-dead n=3": before}
+    assert compare_case(measured, name, "label", known).status == status
 
 
 @pytest.mark.parametrize("check", [check_lone, check_agreement])

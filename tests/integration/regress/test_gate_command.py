@@ -79,7 +79,7 @@ def test_bad_input_gets_one_line(tmp_path: Path) -> None:
         (
             ("-a", "tests.helpers.nodes:Doubled"),
             "true",
-            "has no case of 'tests.helpers.nodes:Doubled'; --update puts them there",
+            "has no case of 'tests.helpers.nodes:Doubled'; record its counts with: election-bench regress -a",
         ),
         (("-a", "ring", "--update", "-x"), "", "--update: "),
         (("-a", "ring", "--because", "so"), "", "--because: "),
