@@ -45,7 +45,8 @@ def test_a_message_sent_twice_fails_the_gate(tmp_path: Path) -> None:
     shown = gate(*shlex.split(see.strip("`").partition(" regress ")[2]))
     assert "node 1 sends Election" in shown.stdout, "also if the baseline does not have the case"
     assert (
-        "| tests.helpers.nodes:Doubled all n=2 | — | 10 | Election: 6 sent, 3 by the theorem; " in summary.read_text()
+        "| tests.helpers.nodes:Doubled all n=2 | — | 10 | Election: 6 sent, 3 by the theorem, +100.0 %"
+        in summary.read_text()
     )
 
 

@@ -85,7 +85,7 @@ def test_an_update_keeps_what_the_other_branch_accepted(update, name, way):
     merged = read_baseline(BASELINE)
     (label,) = set(merged.labels) - {OTHER}
     assert identity_of(merged.entries, label).file == name.split(":")[0]
-    assert merged.entries[f"{label} rose because"] == REASON
+    assert merged.entries[f"{label} rose because"].startswith(f"{REASON} (worst: ")
 
 
 def test_a_rise_that_no_branch_accepted_still_fails(update):
