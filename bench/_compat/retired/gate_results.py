@@ -2,6 +2,8 @@
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from inspect import signature
+from typing import Any
 
 from msgspec.structs import replace
 
@@ -50,6 +52,28 @@ def make_result(  # noqa: PLR0913 (the fields of the old class)
         return result
     status = Status.WORSE if worse else Status.BETTER
     return replace(result, status=status, move=Move(list(worse or better), is_rise=bool(worse)))
+
+
+class _AlsoVerdicts(type):
+    """Lets the results that today's functions return count as instances of the old class."""
+
+    def __instancecheck__(cls, instance: object) -> bool:
+        return type(instance) is CaseResult or super().__instancecheck__(instance)
+
+
+class MutableResult(metaclass=_AlsoVerdicts):
+    """The old class, whose fields may be assigned. Each read judges them anew."""
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        vars(self).update(signature(make_result).bind(*args, **kwargs).arguments)
+        vars(self).setdefault("wrong", [])
+
+    def __getattr__(self, name: str) -> Any:
+        fields = signature(make_result).parameters
+        given = {field: value for field, value in vars(self).items() if field in fields}
+        if "name" not in given:  # as while it is copied
+            raise AttributeError(name)
+        return getattr(make_result(**given), name)
 
 
 def compare_case(

@@ -115,3 +115,14 @@ def test_a_program_is_read_until_it_ends():
         assert (set(tail), program.wait()) == ({0}, 0)
     os.close(lifeline)
     os.close(held)
+
+
+def test_the_old_result_is_a_class_whose_fields_can_be_assigned():
+    result_class = old("checks.cases:CaseResult")
+    made = result_class("ring all n=4", 12)
+    made.before = 8
+    assert (made.has_grown, made.fails) == (True, True)
+    made.wrong.append("too many")
+    assert made.status == "broken"
+    assert isinstance(made, result_class)
+    assert isinstance(next(old("checks.cases:check_mean")("chang_roberts")), result_class)
