@@ -16,6 +16,7 @@ from zipfile import ZipFile
 import pytest
 
 from bench.cli import cli
+from bench.trial.loader.added_files import DIRECTORY_VARIABLE
 from tests import BIN, ROOT
 from tests.helpers.needs import need
 
@@ -167,6 +168,13 @@ def test_links_in_the_installed_manual_work(installed):
     links = [(page, link) for page in pages for link in re.findall(r"\]\(([^)#:]+)[)#]", page.read_text())]
     assert len(links) > 100
     assert [(page.name, link) for page, link in links if not (page.parent / link).exists()] == []
+
+
+def test_an_installation_searches_for_no_added_algorithm(installed, tmp_path, monkeypatch):
+    (tmp_path / "lcr.py").write_text((ROOT / "bench/docs/programs/lcr.py").read_text())
+    monkeypatch.setenv(DIRECTORY_VARIABLE, str(tmp_path))
+    listed = check(installed / "bin" / "election-bench", "list", "algorithms", cwd=tmp_path)
+    assert ("bully" in listed, "lcr" in listed) == (True, False)
 
 
 def test_every_command_runs_in_an_empty_directory(installed, tmp_path):

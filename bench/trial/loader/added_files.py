@@ -17,7 +17,8 @@ SUITE_MODULES = frozenset(
 )
 # The suite's tests set it, so that they pass whatever a user has added
 DIRECTORY_VARIABLE = "ELECTION_BENCH_TEST_ALGORITHMS"
-NOT_IN_WHEEL = Path(SUITE_ROOT, "bench", "package", "build.py")
+# A wheel has this package at its top level
+NOT_IN_WHEEL = Path(SUITE_ROOT, "bench", "package", "election_bench")
 
 
 def get_added_directory() -> Path | None:
@@ -29,9 +30,8 @@ def get_added_directory() -> Path | None:
 
 def is_suite_module(stem: str) -> bool:
     """Return whether a file directly in `algorithms/` is the suite's, or in its catalogue."""
-    return stem in SUITE_MODULES or any(
-        it.__module__ == PREFIX + stem for it in ALGORITHMS.values()
-    )
+    catalogued = {it.__module__ for it in ALGORITHMS.values()}
+    return stem in SUITE_MODULES or PREFIX + stem in catalogued
 
 
 def is_added_file(path: str) -> bool:
