@@ -221,8 +221,13 @@ def parse_conflicted(lines: Sequence[str], folder: Path = Path()) -> Baseline:
     differing = [case for case in entries if ours.get(case) != theirs.get(case)]
     # Sides that differ only in their layout leave the markers to be removed all the same
     labels = map(algorithm_label, differing or entries)
-    one_sided = set(map(algorithm_label, ours)) ^ set(map(algorithm_label, theirs))
+    one_sided = list_measured(ours) ^ list_measured(theirs)
     return Baseline(entries, list(dict.fromkeys(labels)), sorted(one_sided))
+
+
+def list_measured(side: Mapping[str, Entry]) -> set[str]:
+    """Return the labels of one side's cases. Git may have merged the lines of the table already."""
+    return {algorithm_label(case) for case in side if not is_table_line(case)}
 
 
 def combine_sides(

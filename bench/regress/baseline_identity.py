@@ -56,7 +56,11 @@ def match_algorithms(stored: Baseline, path: Path, names: Sequence[str], update:
     matcher.match_moved_files()
     renamed = matcher.match_renamed()
     matcher.match_copies(update)
+    running = {label: name for name, label in matcher.found.items()}
     for former, successor in matcher.match_merged().items():
+        # The side that renamed the algorithm may have renamed its messages, too
+        kinds = renamed_messages(stored, former, running[successor]) if successor in running else {}
+        stored = rename_entries(stored, former, former, kinds)
         stored = retire_entries(stored, former, successor, matcher.folder)
 
     kept = {name: label for name, label in matcher.found.items() if name not in renamed}
@@ -86,7 +90,8 @@ def retire_entries(stored: Baseline, former: str, successor: str | None, folder:
     own = {case: it for case, it in stored.entries.items() if case not in entries}
     inherited = rename_entries(Baseline(own), former, successor, {}).entries
     conflicted = list(dict.fromkeys([*conflicted, successor]))
-    return Baseline(combine_sides(inherited, entries, folder), conflicted)
+    # The successor's side comes first, since it has today's names of the messages
+    return Baseline(combine_sides(entries, inherited, folder), conflicted)
 
 
 def choose_new_labels(names: Sequence[str], taken: set[str]) -> dict[str, str]:

@@ -52,7 +52,7 @@ def rename(name):
     Path(file).write_text(LCR.replace("class LCR", f"class {class_name}"))
 
 
-def diverge(update, change):
+def diverge(update, change, louder=LOUDER):
     """Make the branch `names` with `change`, and let `main` accept more messages."""
     assert update(f"{FIRST},{OTHER}") == 0
     commit(HERE, "change", {})
@@ -60,7 +60,7 @@ def diverge(update, change):
     change()
     commit(HERE, "change", {})
     git(HERE, "checkout", "main")
-    Path("mine.py").write_text(LOUDER)
+    Path("mine.py").write_text(louder)
     assert update(FIRST, REASON) == 0
     commit(HERE, "change", {})
 
@@ -86,6 +86,20 @@ def test_an_update_keeps_what_the_other_branch_accepted(update, name, way):
     (label,) = set(merged.labels) - {OTHER}
     assert identity_of(merged.entries, label).file == name.split(":")[0]
     assert merged.entries[f"{label} rose because"].startswith(f"{REASON} (worst: ")
+
+
+def test_one_branch_may_rename_both_the_class_and_a_message(update):
+    def rename_both(source):
+        return source.replace("class LCR", "class Ring").replace("Leader", "Chief").replace("_leader", "_chief")
+
+    # Only among four nodes, so that git merges the table, which shows five, without a conflict
+    louder = LCR.replace(BID, f"{BID}; self.n == 4 and self.send(NEXT, Token(0))")
+    louder = louder.replace('failures="none",', 'failures="none", knows=("n",),')
+    diverge(update, lambda: (Path("mine.py").write_text(rename_both(LCR)), update("mine.py")), louder)
+    merge("merge", "names")
+    Path("mine.py").write_text(rename_both(louder))
+    assert update("mine.py") == update("mine.py", update=False) == 0
+    assert "Leader" not in BASELINE.read_text()
 
 
 def test_a_rise_that_no_branch_accepted_still_fails(update):
