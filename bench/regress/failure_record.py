@@ -10,6 +10,7 @@ from bench.regress.gate import run_phase
 from bench.regress.sampled.cases import VARIATION_NODES, SampledCase
 from bench.regress.sampled.known_failures import Failure, list_failures, name_scope
 from bench.regress.sampled.samples import MAX_TRIALS, count_trial, list_defects
+from bench.regress.sampled_checks import have_shifted
 
 # A scope may have only one case, whose 30 trials miss a failure of 2% more often than not. The
 # next shift of the random numbers would then fail the gate. So many more miss it once in 400 times
@@ -45,11 +46,24 @@ def record_failures(
             jobs.append((cases, wanted))
     for found in run_phase("searches for known failures", search_failures, jobs):
         failures |= found
+    # Further trials may miss a rare failure. While it occurs anywhere, only a repair ends a scope
+    repaired = list_repaired(results)
+    for defect in {it.defect for it in failures}:
+        kept = (scope for scope in before.known_in.get(defect, ()) if scope not in repaired)
+        failures |= {Failure(defect, scope) for scope in kept}
 
     scopes = dict[str, tuple[str, ...]]()
     for defect, scope in sorted(failures):
         scopes[defect] = (*scopes.get(defect, ()), scope)
     return scopes
+
+
+def list_repaired(results: Iterable[CaseResult]) -> set[str]:
+    """Return the scopes in which trials that failed in the baseline succeed with the same draws."""
+    comparisons = [result.comparison for result in results if result.comparison]
+    if have_shifted(comparisons):
+        return set()
+    return {name_scope(it.case) for it in comparisons if it.before.failed and not it.now.failed}
 
 
 def group_by_scope(results: Iterable[CaseResult]) -> dict[str, list[SampledCase]]:

@@ -284,14 +284,14 @@ def print_known_failures(
     """Print the recorded defects, since a PASS would hide them."""
     for name, label in labels.items():
         own = [it for it in results if it.algorithm == name]
-        excused = [it for it in own if not (it.violation or it.deferred)]
+        excused = [it for it in own if not (it.fails or it.deferred)]
         seen = Counter(defect for it in excused for defect in it.defects)
         for defect, count in seen.items():
             click.echo(f"known failure of {name}: {defect}, in {pluralize(count, 'case')}")
         if not any(it.fails or it.deferred for it in own):
             for defect in set(identity_of(stored.entries, label).known_failures) - seen.keys():
                 hint = "--update removes it, unless further trials have it"
-                click.echo(f"the known {defect} of {name} no longer occurs; {hint}")
+                click.echo(f"the known {defect} of {name} did not occur in these trials; {hint}")
 
 
 def print_way_to_accept(path: Path, results: Sequence[CaseResult]) -> None:

@@ -98,9 +98,7 @@ def test_a_recorded_failure_fails_only_if_it_rises(make_gate):
     assert "raise ZeroDivisionError" in regress(*RARELY_RAISES)[1], "another defect is not recorded"
 
     code, said = regress()
-    assert (code, "deadlock of mine.py:LCR no longer occurs; --update removes it" in said) == (0, True), (
-        "the repair sends more"
-    )
+    assert (code, "deadlock of mine.py:LCR did not occur in these trials" in said) == (0, True), "the repair sends more"
     regress(update=True)
     assert regress(*RARELY_SILENT)[0] == 1
 

@@ -92,6 +92,17 @@ def test_an_update_forgets_where_a_failure_is_repaired(make_gate):
     assert regress(IN_LAZY_MODE, AMONG_THREE)[0] == 1
 
 
+def test_an_update_keeps_a_scope_in_which_other_random_numbers_only_hide_the_failure(make_gate, monkeypatch):
+    monkeypatch.setattr("bench.regress.failure_record.SEARCHED_TRIALS", 0)  # as if all of them missed it
+    regress = make_gate(*CASES)
+    hangs = (IN_LAZY_MODE, "survivors == 3 and chance < 0.03")
+    first = next(it for it in range(20) if "under none n=3: deadlock" in regress(*hangs, draws=it, update=True)[1])
+    regress(*hangs, draws=first, update=True, because="it hangs")
+    for draws in (*range(first + 1, first + 5), first):
+        assert regress(*hangs, draws=draws, update=True)[0] == 0
+        assert "without a fault" in read_scopes()["deadlock"]
+
+
 def test_a_merge_keeps_the_failures_that_either_branch_has_recorded(make_gate):
     regress = make_gate("under none n=3", "[mode=lazy] under none n=5")
     sides = []
