@@ -15,6 +15,8 @@ from bench.verify.conformance.main import checks
 from tests.faulty_algorithms.broken import BROKEN, Change
 from tests.tools.mutants.catalogue import plant
 
+# A broken node may also fail in trials that are outside its model. The checks must catch it in the others
+pytestmark = pytest.mark.filterwarnings("ignore:some trials are not checked")
 # Their checks take long, so only the nightly test runs them
 EXPENSIVE = ("Rare", "quorum.raft-adversity-interleavings", "quorum.zookeeper_fle-minority")
 
