@@ -21,7 +21,7 @@ REASONS: dict[str, str] = {
     Withheld.RERUN: (
         'failures="none" excludes a crash, and the suite reruns no algorithm that has a pulse'
     ),
-    Withheld.SUSPICION: "--initiators kept a suspicion from some nodes, and a second fault struck",
+    Withheld.SUSPICION: "--initiators kept a suspicion from some nodes under several faults",
 }
 
 
@@ -63,7 +63,7 @@ def _withholds_suspicion(execution: Execution, scenario: Scenario) -> bool:
 
 
 def _count_faults(execution: Execution) -> int:
-    """Count the faults that struck. A steady loss is one, if it dropped a message."""
+    """Count the injected faults. A steady loss is one, if it dropped a message."""
     happened = [fired.what for fired in execution.fired]
     has_loss = EventKind.RATE in happened and execution.dropped > 0
     return sum(what in FAULT_ONSETS for what in happened) + has_loss

@@ -16,7 +16,9 @@ from tests.helpers.commands import bench
 from tests.helpers.histories import History, make_scenario
 
 FILE = ROOT / "tests/user_algorithms/halting.py"
-HALTING, ASYNCHRONOUS, BEATING = (f"{FILE}:{name}" for name in ("Halting", "Asynchronous", "Beating"))
+STOLLER = f"{ROOT}/tests/literature/stoller.py:Stoller"
+ASYNCHRONOUS = f"{FILE}:Asynchronous"
+BEATING = f"{FILE}:Beating"
 
 
 def simulate(algorithm, fault="none", **more):
@@ -30,7 +32,7 @@ def judge(row):
 
 
 def test_a_dead_node_that_was_never_reported():
-    assert judge(simulate(HALTING, dead=(1,))) == ("dead node", False, False)
+    assert judge(simulate(STOLLER, dead=(1,))) == ("dead node", False, False)
 
 
 def test_a_crash_without_a_rerun():
@@ -67,7 +69,7 @@ def test_initiators_excuse_a_failure_only_after_a_second_fault(initiators, crash
 
 
 def test_run_says_why_and_passes(tmp_path):
-    words = ("-a", HALTING, "-n", "4", "--dead", "1", "-f", "none", "-t", "1", "-e", "simulate", "--no-report")
+    words = ("-a", STOLLER, "-n", "4", "--dead", "1", "-f", "none", "-t", "1", "-e", "simulate", "--no-report")
     done = bench("run", *words, "-o", "run", cwd=tmp_path)
     assert "outside the model, because the failure detector never reported the nodes of --dead" in done.stderr
 
@@ -83,11 +85,11 @@ def test_the_gate_leaves_out_an_exact_case_unless_the_baseline_has_it(before, st
 @pytest.mark.parametrize("check", [check_lone, check_agreement])
 def test_conformance_says_what_it_does_not_check(check):
     with pytest.warns(ElectionBenchWarning, match="some trials are not checked.*--dead"):
-        check(HALTING, CheckedSimulator())
+        check(STOLLER, CheckedSimulator())
 
 
 def test_split_brain_after_a_false_suspicion_names_the_way_out(tmp_path):
     words = ("-a", ASYNCHRONOUS, "-n", "4", "-f", "false-suspicion", "-t", "1", "-e", "simulate", "--no-report")
     done = bench("run", *words, "-o", "run", cwd=tmp_path, code=1)
     assert 'declares timing="synchronous"' in done.stderr
-    assert list_timing_hints(ASYNCHRONOUS, 0) == list_timing_hints(HALTING, 1) == []
+    assert list_timing_hints(ASYNCHRONOUS, 0) == list_timing_hints(STOLLER, 1) == []
