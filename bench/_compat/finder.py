@@ -9,6 +9,7 @@ from functools import partial, wraps
 from importlib import import_module
 from importlib.abc import Loader
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from importlib.util import find_spec
 from operator import attrgetter
 from types import ModuleType
 from typing import Any
@@ -43,8 +44,7 @@ class Finder:
             return find_ours(name)
         package, _, rest = name.partition(".")
         if package == "election_bench" and rest != "__main__":
-            is_algorithm = rest.partition(".")[0] == "algorithms"
-            return ModuleSpec(name, Alias(rest if is_algorithm else f"bench.{rest}"))
+            return find_alias(name, rest)
         if package != "bench":
             return None
 
@@ -54,6 +54,16 @@ class Finder:
         if has_submodules(name):
             return ModuleSpec(name, DissolvedPackage(present), is_package=True)
         return ModuleSpec(name, OldModule(present))
+
+
+def find_alias(name: str, rest: str) -> ModuleSpec | None:
+    """Find the module that `name` stands for, which is `election_bench.` and then `rest`."""
+    if rest.partition(".")[0] == "algorithms":
+        return ModuleSpec(name, Alias(rest))
+    present = f"bench.{rest}"
+    # Otherwise the error for a wrong name would be about `bench`, which the user never imported
+    exists = present in sys.modules or find_spec(present)
+    return ModuleSpec(name, Alias(present)) if exists else None
 
 
 def find_ours(name: str) -> ModuleSpec | None:

@@ -4,6 +4,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 PROGRAM = """\
 import election_bench, election_bench.trial.row, bench.engines.base.fault_injector
 import bench.engines.director
@@ -31,3 +33,8 @@ def test_each_old_import_warns_once_and_no_public_name_does(tmp_path: Path) -> N
         (6, "bench.services.probe.main.watch", "election_bench.try_service"),
     ]
     assert warnings == [f"{line}: DeprecationWarning: {old} is deprecated; use {new}" for line, old, new in expected]
+
+
+def test_a_name_that_never_existed_is_missing_from_the_public_package() -> None:
+    with pytest.raises(ImportError, match="cannot import name 'Bully' from 'election_bench'"):
+        from election_bench import Bully  # noqa: F401
