@@ -21,7 +21,9 @@ from bench.errors import BadInputError
     metavar="DIR",
     help="Directory for the merged run, if you name several runs.  [default: results/<time>]",
 )
-@one_option("--against", metavar="OLD", help="Show the run OLD beside RUN, as a baseline.")
+@one_option(
+    "--against", metavar="OLD", help="Show the run OLD beside RUN, with the verdict of compare."
+)
 @click.option(
     "--figures", is_flag=True, help="Also draw the figures that the report does not show."
 )
@@ -150,18 +152,19 @@ def compare(
 ) -> None:
     """Show what changed from RUN_A to RUN_B: message counts, safety and liveness, and times.
 
-    The last line is PASS (exit code 0), FAIL (1) if a message count grew or more trials violated a
-    property, or INCONCLUSIVE (1) if a run was interrupted or has too few trials to show more
-    messages; it then says how many would do. Slower times are reported, but do not fail the
-    comparison.
+    The output begins with a line for each algorithm that changed. The last line is PASS (exit code
+    0), FAIL (1) if a message count grew or more trials failed, or INCONCLUSIVE (1) if a run was
+    interrupted, has too few trials, or gave an algorithm other parameters. Slower times are
+    reported, but do not fail the comparison.
 
     Example: election-bench compare results/before results/after --markdown
     """
     from bench._support.text_files import check_writable, escape_controls
     from bench._support.text_tables import console
+    from bench.report.diff.by_algorithm import describe_algorithms
     from bench.report.diff.compare import compare_runs
-    from bench.report.diff.comparison import Difference
     from bench.report.diff.output import (
+        MAX_ROWS,
         changed_table,
         describe_changes,
         format_markdown,
@@ -181,8 +184,9 @@ def compare(
     if markdown:
         click.echo(format_markdown(found), nl=False)
     else:
-        if any(change.verdict != Difference.SAME for change in found.shown):
-            console().print_trimmed(changed_table(found))
+        if summary := describe_algorithms(found):
+            click.echo("\n".join(map(escape_controls, summary)) + "\n")
+            console().print_trimmed(changed_table(found, MAX_ROWS))
         click.echo("\n".join(describe_changes(found)))
         click.echo(escape_controls(judge_comparison(found).format_line()))
     if as_json:

@@ -11,6 +11,9 @@ from bench.report.data.load import load_results
 from bench.report.data.points import list_points, name_point
 from bench.report.data.results import Results
 from bench.report.data.winners import list_measures
+from bench.report.diff.by_algorithm import describe_algorithms
+from bench.report.diff.compare import compare_results
+from bench.report.diff.output import judge_comparison
 from bench.report.diff.paired_cells import overlay_runs
 from bench.report.embedded_traces import pack_traces
 from bench.report.narrative.hosts_network import describe_network
@@ -130,6 +133,12 @@ def _view_open_part(results: Results) -> dict[str, Any]:
     }
 
 
+def _view_comparison(older: Results, newer: Results) -> dict[str, Any]:
+    """Return the verdict of `compare`, and its line for each algorithm that changed."""
+    comparison = compare_results(older, newer)
+    return {"verdict": judge_comparison(comparison), "lines": describe_algorithms(comparison)}
+
+
 def _make_context(results: Results, advice: bool) -> dict[str, Any]:
     """Return the template's variables, except for the figures."""
     book = results.textbook
@@ -191,13 +200,14 @@ def build_report(
         BadInputError: if `run` or `against` is not a run, or cannot be read.
     """
     # A report of a partly readable run must not replace a complete one
-    results = _load(run, complete=True)
+    # Compact times have fewer digits, and could give another verdict than `compare` does
+    newer = _load(run, complete=True, compact=against is None)
     older = None if against is None else _load(against)
-    if older is not None:
-        results = overlay_runs(results, older)
+    results = newer if older is None else overlay_runs(newer, older)
     folder = results.folder
     with draw_in_background(results, every) as wait:
         context = _make_context(results, advice)
+        context["comparison"] = older and _view_comparison(older, newer)
         write_summary(results)
         context["figures"] = group_by_place(wait())
     if every:
@@ -210,9 +220,9 @@ def build_report(
     return page
 
 
-def _load(run: Path | Results, complete: bool = False) -> Results:
+def _load(run: Path | Results, complete: bool = False, compact: bool = False) -> Results:
     if isinstance(run, Path):
-        return load_results(run.resolve(), complete=complete, compact=True)
+        return load_results(run.resolve(), complete=complete, compact=compact)
     return run
 
 

@@ -8,16 +8,19 @@ There are three kinds of comparison:
 - `samples`: each measure of the report's table is compared cell by cell, as two samples.
 - `failures`: so are the fractions of trials that failed, by the table's outcomes.
 
-For the first two, `evidence` also tests all cells of an algorithm together. `traffic` adds the
-payload and the heartbeats to the measures, and judges them by the same rule as the gate.
+For each kind, `evidence` also tests all cells of an algorithm together. `traffic` adds the payload
+and the heartbeats to the measures, and judges them by the same rule as the gate. `path_changes`
+says why a time has changed.
 """
 
 from dataclasses import replace
 from math import isnan
 from pathlib import Path
+from typing import NamedTuple
 
 from bench._support.plural import pluralize
 from bench.errors import BadInputError
+from bench.report.data.grouping import CellKey
 from bench.report.data.load import load_results
 from bench.report.data.measures import LATENCY
 from bench.report.data.results import Results
@@ -34,6 +37,7 @@ from bench.report.diff.omissions import (
     describe_inconclusive,
     describe_invalid,
     describe_lacking_kinds,
+    describe_left_out,
     describe_one_sided_elections,
     describe_other_clock,
     describe_other_parameters,
@@ -55,6 +59,7 @@ from bench.report.diff.paired_cells import (
     find_cells,
     pair_algorithms,
 )
+from bench.report.diff.path_changes import explain_times
 from bench.report.diff.samples import (
     compare_measures,
     count_needed_trials,
@@ -62,7 +67,18 @@ from bench.report.diff.samples import (
     find_other_clock,
     keep_shared_measures,
 )
-from bench.report.diff.traffic import add_traffic, name_larger_types, withhold_praise
+from bench.report.diff.traffic import add_traffic, name_changed_types, withhold_praise
+
+OTHER_ENGINES = "only exact counts and properties are compared"
+
+
+class Sampled(NamedTuple):
+    """The values that were compared as samples, and what to know about them."""
+
+    changes: list[ComparedValue]
+    caveats: list[str]
+    notes: list[str]
+    untimed: int = 0  # cells with a time that could not be compared
 
 
 def compare_runs(first: Path, second: Path) -> Comparison:
@@ -93,27 +109,18 @@ def compare_results(before: Results, after: Results) -> Comparison:
 
     affected = shared & find_affected(before, after)
     changes, exact = compare_counts(before, after, unpooled=affected)
-    changes += compare_safety(before, after)
-    untimed = 0
-    caveats = list[str]()
+    changes += compare_safety(before, after, unpooled=affected)
+    sampled = Sampled([], [], [f"{before.engine} and {after.engine}: {OTHER_ENGINES}"])
     if before.engine == after.engine:
-        changes += compare_measures(before, after, exact, unpooled=affected)
-        caveats += describe_unmeasured(before, after, changes)
-        missed = find_untimed(before, changes) | find_untimed(after, changes)
-        # More trials would not give such a cell the times of an election
-        no_election = shared & find_one_sided_elections(before, after)
-        caveats += describe_one_sided_elections(before, after, no_election)
-        other_clock = find_other_clock(before, after)
-        caveats += describe_other_clock(other_clock, shared)
-        if untimed := len((shared & missed) - other_clock - no_election):
-            what = f"a time could not be compared in {untimed} of {len(shared)} cells"
-            needed = count_needed_trials(before, after, LATENCY.column)
-            notes.append(f"{what}: they have too few finished trials; {needed} would do")
-    else:
-        engines = f"{before.engine} and {after.engine}"
-        notes.append(f"{engines}: only exact counts and properties are compared")
+        sampled = _compare_samples(before, after, shared, exact, affected)
+    changes += sampled.changes
+    notes += sampled.notes
+    caveats = sampled.caveats
 
-    changes = name_larger_types(withhold_praise(changes, before, after), before, after)
+    changes = name_changed_types(withhold_praise(changes, before, after), before, after)
+    changes = explain_times(changes, before, after)
+    other_parameters = describe_other_parameters(cells_before, cells_after)
+    gaps += describe_left_out(before, after, other_parameters)
     if missing := len(cells_before - shared):
         newly = [it for it in after.metadata.skipped if it not in before.metadata.skipped]
         gaps += [f"{names[1]} skipped trials: {reason}" for reason in newly]
@@ -145,9 +152,9 @@ def compare_results(before: Results, after: Results) -> Comparison:
         folders=(before.folder, after.folder),
         manifest=after.metadata,
         labels=_merge_labels(before, after, aliases),
-        untimed=untimed,
+        untimed=sampled.untimed,
         missing=missing,
-        other_parameters=describe_other_parameters(cells_before, cells_after),
+        other_parameters=other_parameters,
         unpaired=unpaired,
         noisy_rises=len(noisy),
         largest_noisy_rise=max(noisy, key=lambda it: it.after - it.before, default=None),
@@ -156,6 +163,32 @@ def compare_results(before: Results, after: Results) -> Comparison:
         one_sided=find_one_sided(before, after, shared),
         outcomes=list(compare_outcomes(before, after)),
     )
+
+
+def _compare_samples(
+    before: Results,
+    after: Results,
+    shared: set[CellKey],
+    exact: set[CellKey],
+    affected: set[CellKey],
+) -> Sampled:
+    """Compare the measures that need both runs to have the same engine."""
+    changes = compare_measures(before, after, exact, unpooled=affected)
+    # More trials would not give such a cell the times of an election
+    no_election = shared & find_one_sided_elections(before, after)
+    other_clock = find_other_clock(before, after)
+    caveats = [
+        *describe_unmeasured(before, after, changes),
+        *describe_one_sided_elections(before, after, no_election),
+        *describe_other_clock(other_clock, shared),
+    ]
+    missed = find_untimed(before, changes) | find_untimed(after, changes)
+    notes = []
+    if untimed := len((shared & missed) - other_clock - no_election):
+        what = f"a time could not be compared in {untimed} of {len(shared)} cells"
+        needed = count_needed_trials(before, after, LATENCY.column)
+        notes.append(f"{what}: they have too few finished trials; {needed} would do")
+    return Sampled(changes, caveats, notes, untimed)
 
 
 def _merge_labels(before: Results, after: Results, aliases: dict[str, str]) -> dict[str, str]:

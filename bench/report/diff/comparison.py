@@ -6,8 +6,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from bench.report.data.conditions import NamedConditions
-from bench.report.data.grouping import CellKey
+from bench.report.data.grouping import CellKey, mark_virtual
 from bench.report.data.measures import (
+    CPU_TIME,
     DOWNTIME,
     FAILOVER,
     IDLE_BYTES,
@@ -25,11 +26,20 @@ RATE = "heartbeats"
 PAYLOAD = Measure("Payload bytes", "payload", "bytes", "Of the messages of an election.")
 HEARTBEATS = Measure("Heartbeats", RATE, "per second", "An algorithm's own, in a whole trial.")
 HEARTBEAT_BYTES = Measure("Heartbeat bytes", "heartbeat_bytes", "per second", "Their payload.")
+# On the wall clock, the latency has the CPU time. On the virtual one, link delays can hide it
+VIRTUAL_CPU = Measure(
+    name="CPU time",
+    column="virtual_cpu_s",
+    unit="ms",
+    note="Of a node, in a trial on the virtual clock.",
+    compute=lambda trials: CPU_TIME.evaluate(trials).where(mark_virtual(trials)),
+)
 IDLE_RATES = (IDLE_MESSAGES, IDLE_BYTES)
 _TRAFFIC = (MESSAGES, PAYLOAD, *IDLE_RATES, HEARTBEATS, HEARTBEAT_BYTES)
-COMPARED = {measure.column: measure for measure in (*_TRAFFIC, *MEASURES, *SYSTEM_MEASURES)}
+COMPARED = {it.column: it for it in (*_TRAFFIC, *MEASURES, *SYSTEM_MEASURES, VIRTUAL_CPU)}
 # More of these fails a comparison; other measures are only reported
 GATED = tuple(measure.column for measure in _TRAFFIC)
+UNGATED = tuple(it for it in COMPARED if it not in (*GATED, VIRTUAL_CPU.column))
 RATES = tuple(measure.column for measure in (*IDLE_RATES, HEARTBEATS, HEARTBEAT_BYTES))
 # A reader is spared a change in bytes if their messages have the same verdict
 EXPLAINED_BY = {
@@ -53,6 +63,25 @@ class Difference(StrEnum):
     SAME = auto()
 
 
+SEVERITY = {
+    Difference.WORSE: 7,
+    Difference.UNCLEAR: 6,
+    Difference.SLOWER: 5,
+    Difference.BETTER: 3,
+    Difference.FASTER: 2,
+    Difference.CHANGED: 1,
+    Difference.SAME: 0,
+}
+
+
+class PathChange(NamedTuple):
+    """The time (s) that a part of the critical path takes in a typical trial of each run."""
+
+    part: str  # such as `objection timer`
+    before: float
+    after: float
+
+
 @dataclass(frozen=True)
 class ComparedValue:
     """One thing that was compared."""
@@ -70,10 +99,25 @@ class ComparedValue:
     trials: tuple[int, int] = (0, 0)  # of failures: the trials that count in both runs
     seen_in: int | None = None  # of failures: a trial of the second run that fails
     pooled: int = 0  # the number of cells, if only their pooled test gives the verdict
-    kind: str | None = None  # of a larger payload: the message type that has grown most
+    kind: str | None = None  # of a payload or a total: the message type that has changed most
     # Of traffic whose median hides a rise: the paired trials that send more, and all of them. Then
     # `before`, `after` and `ratio` are those of the means
     risen: tuple[int, int] | None = None
+    cause: PathChange | None = None  # of a time: the part of its critical path that changed most
+
+    @property
+    def severity(self) -> int:
+        """Return a number that is the higher, the more a reader needs to see this value."""
+        # An unclear time matters less than one that is known to be slower
+        if self.verdict is Difference.UNCLEAR and self.what in TIME_COLUMNS:
+            return SEVERITY[Difference.SLOWER] - 1
+        return SEVERITY[self.verdict]
+
+    @property
+    def added_failures(self) -> float:
+        """Return by how much the fraction of failed trials has grown."""
+        old, new = self.trials
+        return self.after / new - self.before / old
 
 
 class OutcomeChange(NamedTuple):
@@ -102,7 +146,8 @@ class Comparison:
     missing: int = 0  # cells that only the first run has
     unpaired: int = 0  # simulated cells whose trials could not be compared in pairs
     outcomes: list[OutcomeChange] = field(default_factory=list)
-    # The algorithms that are left out because their parameters differ, and how they do
+    # The algorithms that are left out because their parameters differ, and how they do. Each is
+    # also among the `gaps`
     other_parameters: dict[str, str] = field(default_factory=dict)
     caveats: list[str] = field(default_factory=list)  # the traffic that was not compared
     noisy_rises: int = 0  # counts of a message type that rose, by no more than chance explains

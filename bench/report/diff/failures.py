@@ -1,30 +1,42 @@
 """Compare how many trials of each cell failed, and the outcomes of the cells."""
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from dataclasses import replace
 from typing import Any
 
+import pandas as pd
+
 from bench.report.data.classification import BROKEN, FAILURES, MarkFailed, Outcome, mark_outcome
-from bench.report.data.grouping import CELL_COLUMNS, CellKey
+from bench.report.data.grouping import CELL_COLUMNS, CellKey, mark_every_cut
 from bench.report.data.results import Results
 from bench.report.diff.comparison import ComparedValue, Difference, OutcomeChange
+from bench.report.diff.evidence import ByTrial, Evidence, key_trials, weigh_evidence
 from bench.report.diff.paired_cells import CellPair, pair_cells
 from bench.report.diff.significance import ALPHA, fisher_test, holm_correction
 from bench.report.table.outcomes import Ending, list_endings
 
+# Split brain and failed elections share the level; `two leaders` is a part of the former
+TESTED_FAILURES = 2
 
-def compare_safety(before: Results, after: Results) -> list[ComparedValue]:
+
+def compare_safety(
+    before: Results, after: Results, unpooled: Container[CellKey] = ()
+) -> list[ComparedValue]:
     """Compare the fractions of failed trials, for each kind of failure in `FAILURES`.
 
     A violated property is never noise, so any larger fraction is a regression. Outside the
-    algorithm's model, Fisher's exact test decides for the other failures.
+    algorithm's model, the other failures are tested in each cell, and in all cells of an algorithm
+    together. Cells of `unpooled` are only tested alone.
     """
     pairs = list(pair_cells(before.valid, after.valid))
     changes: list[ComparedValue] = []
     for what, mark_failed in FAILURES.items():
         found = [_count_failed(pair, what, mark_failed) for pair in pairs]
         if what != BROKEN:
-            found = _discount_noise(found)
+            alone = _discount_noise(found)
+            pooled = _confirm_by_pools(found, pairs, unpooled)
+            # What a cell shows alone needs no pool
+            found = [it if _is_decided(it) else pooled.get(it.cell, it) for it in alone]
         changes += found
     return changes
 
@@ -56,13 +68,12 @@ def _count_failed(pair: CellPair, what: str, mark_failed: MarkFailed) -> Compare
 
 
 def _discount_noise(changes: list[ComparedValue]) -> list[ComparedValue]:
-    """Mark changes in failure rates as insignificant where noise can explain them."""
+    """Mark changes in failure rates as insignificant where Fisher's exact test allows noise."""
     tests = []
     for change in changes:
         old_size, new_size = change.trials
         tests.append(fisher_test(int(change.before), old_size, int(change.after), new_size))
-    # Split brain and failed elections share the level; `two leaders` is a part of the former
-    corrected = holm_correction(tests, 2)
+    corrected = holm_correction(tests, TESTED_FAILURES)
     judged = []
     for change, p in zip(changes, corrected, strict=True):
         if not p < ALPHA:  # nor if it is NaN
@@ -71,3 +82,45 @@ def _discount_noise(changes: list[ComparedValue]) -> list[ComparedValue]:
             change = replace(change, verdict=Difference.UNCLEAR if all_fail else Difference.SAME)
         judged.append(change)
     return judged
+
+
+def _is_decided(change: ComparedValue) -> bool:
+    return change.verdict not in (Difference.SAME, Difference.UNCLEAR)
+
+
+def _confirm_by_pools(
+    changes: list[ComparedValue], pairs: list[CellPair], unpooled: Container[CellKey]
+) -> dict[CellKey, ComparedValue]:
+    """Return the changes that all cells of their algorithm together show to be no noise."""
+    # An algorithm without any difference would only cost the others power
+    differing = {it.cell.algorithm for it in changes if it.verdict is not Difference.SAME}
+    tested = []
+    evidence = []
+    for change, pair in zip(changes, pairs, strict=True):
+        if change.cell.algorithm in differing and change.cell not in unpooled:
+            tested.append(change)
+            evidence.append(_collect_votes(pair, FAILURES[change.what]))
+
+    confirmed = {}
+    for change, found in zip(tested, weigh_evidence(evidence, TESTED_FAILURES), strict=True):
+        if found.direction * change.added_failures > 0:
+            confirmed[change.cell] = replace(change, pooled=found.pooled)
+    return confirmed
+
+
+def _collect_votes(pair: CellPair, mark_failed: MarkFailed) -> Evidence:
+    """Prepare the failures of a cell for the pooled test of its algorithm."""
+    cell, old_trials, new_trials = pair
+    pool = (cell.algorithm, cell.parameters)
+    # All shapes share their seeds, but the shape decides whether an election fails
+    if mark_every_cut(new_trials).any():
+        growth = mark_failed(new_trials).mean() - mark_failed(old_trials).mean()
+        return Evidence(pool, cell.n, [], {cell: growth})
+
+    def key_failures(trials: pd.DataFrame, column: str) -> ByTrial:
+        return dict(zip(key_trials(trials[column]), map(float, mark_failed(trials)), strict=True))
+
+    old, new = key_failures(old_trials, "seed"), key_failures(new_trials, "seed")
+    by_seed = {seed: new[seed] - old[seed] for seed in old if seed in new}
+    by_repetition = key_failures(old_trials, "rep"), key_failures(new_trials, "rep")
+    return Evidence(pool, cell.n, [], by_seed, *by_repetition)

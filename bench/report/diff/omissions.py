@@ -20,7 +20,13 @@ from bench.report.diff.comparison import (
     Difference,
 )
 from bench.report.diff.exact_counts import find_lacking_kinds
-from bench.report.diff.paired_cells import describe_election, find_cells, list_unpaired
+from bench.report.diff.paired_cells import (
+    SWEEP_ADVICE,
+    describe_election,
+    explain_no_common_cell,
+    find_cells,
+    list_unpaired,
+)
 from bench.report.diff.paired_trials import pair_trials
 from bench.report.diff.samples import count_needed_trials, pair_samples
 from bench.runs.storage.rerun_commands import format_resume
@@ -275,6 +281,19 @@ def describe_other_parameters(before: set[CellKey], after: set[CellKey]) -> dict
             old, new = (text or "the defaults" for text in (cell.parameters, min(others)))
             found[cell.algorithm] = f"{old} before, and {new} after"
     return found
+
+
+def describe_left_out(
+    before: Results, after: Results, other_parameters: dict[str, str]
+) -> Iterator[str]:
+    """Explain why runs cannot pass if both have an algorithm, but it escapes the comparison."""
+    for name, difference in other_parameters.items():
+        yield f"{name} has other parameters: {difference}; {SWEEP_ADVICE}"
+    compared = {cell.algorithm for cell in find_cells(before.trials) & find_cells(after.trials)}
+    for name in before.algorithms:
+        if name in after.algorithms and name not in (*compared, *other_parameters):
+            own = (run.select(run.trials["algorithm"] == name) for run in (before, after))
+            yield f"for {name}, {explain_no_common_cell(*own)}"
 
 
 def find_ambiguous(before: Results, after: Results, aliases: dict[str, str]) -> list[str]:

@@ -20,28 +20,25 @@ from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench._support.text_tables import as_markdown
 from bench._support.verdict import Decision, Verdict
-from bench.report.data.classification import BROKEN, FAILURES, WORST_FIRST, Outcome
-from bench.report.data.grouping import CellKey, Variant
-from bench.report.data.measures import LEADERLESS, MESSAGES
+from bench.report.data.classification import FAILURES, WORST_FIRST, Outcome
+from bench.report.data.grouping import CellKey
+from bench.report.data.measures import MESSAGES
+from bench.report.diff.by_algorithm import describe_algorithms, format_failures
 from bench.report.diff.comparison import (
     COMPARED,
-    RATES,
     TIME_COLUMNS,
     ComparedValue,
     Comparison,
     Difference,
 )
-from bench.report.diff.paired_cells import describe_election
+from bench.report.diff.names import MEASURE_LABELS, name_algorithm, name_fault, name_measure
 from bench.report.diff.significance import ALPHA
 from bench.report.plots.drawing.style import algorithm_style
 from bench.runs.storage.rerun_commands import format_replay
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.trial.format_names_and_units import (
-    algorithm_label,
-    disambiguating_files,
     format_count,
     format_ms,
-    join_names,
 )
 
 CHANGE_HEADINGS = (
@@ -54,7 +51,7 @@ CHANGE_HEADINGS = (
     "after / before",
     "verdict",
 )
-# How the first line of the Markdown names a bad change; the worst is last
+# How the first line of the Markdown names a bad change
 BAD = {
     Difference.SLOWER: "Slower (not a failure)",
     Difference.UNCLEAR: "Perhaps worse",
@@ -64,15 +61,10 @@ TEST = "samples are compared by the Mann–Whitney U test and the sign test, wit
 # The lines of the summary
 EXACT = "exact counts by message type"
 SAFETY = "safety and liveness"
-# These are also the values of `measure` in the JSON, where they must stay
-MEASURE_LABELS = {column: measure.head.lower() for column, measure in COMPARED.items()} | {
-    LEADERLESS.column: "leaderless time, ms",
-    BROKEN: "property violations",
-    "two leaders": "split brain in one election",
-}
 SAMPLED = {column: MEASURE_LABELS[column] for column in COMPARED}
 SAMPLED[MESSAGES.column] = "schedule-dependent messages"
-MAX_OUTCOMES = 10  # that the summary names
+MAX_OUTCOMES = 5  # that the summary names
+MAX_ROWS = 8  # of the table, in the terminal and in Markdown
 MARKERS = dict(zip(TIME_COLUMNS, cycle("soP^Dv")))
 
 
@@ -93,14 +85,7 @@ def describe_changes(comparison: Comparison) -> list[str]:
 
 
 def _list_notes(comparison: Comparison) -> list[str]:
-    notes = [*comparison.notes, *comparison.caveats]
-    for name, difference in comparison.other_parameters.items():
-        notes.append(f"{_name(comparison, name)} is left out, with other parameters: {difference}")
-    return notes
-
-
-def _name(comparison: Comparison, algorithm: str) -> str:
-    return comparison.labels.get(algorithm) or algorithm_label(algorithm)
+    return [*comparison.notes, *comparison.caveats]
 
 
 def _describe_outcomes(comparison: Comparison) -> list[str]:
@@ -116,8 +101,8 @@ def _describe_outcomes(comparison: Comparison) -> list[str]:
 
 
 def _name_cell(comparison: Comparison, cell: CellKey) -> str:
-    name = _label(comparison, cell.algorithm, cell.parameters)
-    return f"{name}, {cell.n} nodes, {describe_election(comparison.elections, cell)}"
+    name = name_algorithm(comparison, cell.algorithm, cell.parameters)
+    return f"{name}, {cell.n} nodes, {name_fault(comparison, cell)}"
 
 
 def _name_group(change: ComparedValue) -> str:
@@ -159,7 +144,7 @@ def judge_comparison(comparison: Comparison) -> Verdict:
     verdicts = Counter(change.verdict for change in comparison.shown)
     worst = _find_worst(comparison)
     if worst is not None and worst.verdict == Difference.WORSE:
-        reason = f"{_name_value(comparison, worst)}: {_format_growth(worst)}{_format_pool(worst)}"
+        reason = _describe_regression(comparison, worst)
         if verdicts[Difference.WORSE] > 1:
             reason += f" ({verdicts[Difference.WORSE]} regressions in all)"
         return Verdict(Decision.FAIL, "; ".join([reason, *_list_context(comparison, worst)]))
@@ -169,13 +154,23 @@ def judge_comparison(comparison: Comparison) -> Verdict:
     return Verdict(Decision.PASS, "; ".join([reason, *_list_caveats(comparison)]))
 
 
+def _describe_regression(comparison: Comparison, change: ComparedValue) -> str:
+    if change.what not in FAILURES or not change.pooled:
+        return f"{_name_value(comparison, change)}: {_format_growth(change)}{_format_pool(change)}"
+    # One cell of such a pool may have a single trial, which shows nothing
+    variant = change.cell[:2]
+    pool = [it for it in comparison.changes if it.what == change.what and it.cell[:2] == variant]
+    what = f"{name_measure(change)} of {name_algorithm(comparison, *variant)}"
+    return f"{what}: {format_failures(pool)}{_format_pool(change)}"
+
+
 def _list_context(comparison: Comparison, worst: ComparedValue) -> Iterator[str]:
     """Yield what may matter more than the `worst` regression, or explain it."""
     if worst.what not in FAILURES:
         yield from _describe_noisy_failure(comparison)
         failures = [it for it in comparison.shown if it.what in FAILURES]
         if repaired := next((it for it in failures if it.verdict is Difference.BETTER), None):
-            yield f"but {_name_measure(repaired)} {_format_growth(repaired)}"
+            yield f"but {name_measure(repaired)} {_format_growth(repaired)}"
     if comparison.other_networks:
         yield f"the network has changed, too: {', '.join(comparison.other_networks)}"
 
@@ -189,7 +184,7 @@ def _list_caveats(comparison: Comparison) -> Iterator[str]:
     if largest := comparison.largest_noisy_rise:
         counts = pluralize(comparison.noisy_rises, "message count")
         means = f"from {format_count(largest.before)} to {format_count(largest.after)}"
-        rise = f"the largest rise: {_name_measure(largest)}, {means} on average"
+        rise = f"the largest rise: {name_measure(largest)}, {means} on average"
         yield f"{counts} rose within noise, which more trials would test ({rise})"
     if comparison.outcomes:
         yield f"another outcome in {pluralize(len(comparison.outcomes), 'cell')}"
@@ -199,21 +194,15 @@ def _list_caveats(comparison: Comparison) -> Iterator[str]:
         yield f"too few trials for the times of {pluralize(comparison.untimed, 'cell')}"
     if comparison.missing:
         yield f"{comparison.after} lacks {pluralize(comparison.missing, 'cell')}"
-    if names := [_name(comparison, name) for name in comparison.other_parameters]:
-        yield f"not compared, because the parameters differ: {join_names(names)}"
 
 
 def _describe_noisy_failure(comparison: Comparison) -> Iterator[str]:
     """Yield the failure that has become more frequent by the most, if chance can explain that."""
-
-    def rise(change: ComparedValue) -> float:
-        old, new = change.trials
-        return change.after / new - change.before / old
-
     failures = [it for it in comparison.shown if it.what in FAILURES]
-    worst = max((it for it in failures if it.verdict is Difference.SAME), key=rise, default=None)
-    if worst is not None and rise(worst) > 0:
-        yield f"{_name_measure(worst)} {_format_growth(worst)}, which more trials would test"
+    noisy = (it for it in failures if it.verdict is Difference.SAME)
+    worst = max(noisy, key=lambda it: it.added_failures, default=None)
+    if worst is not None and worst.added_failures > 0:
+        yield f"{name_measure(worst)} {_format_growth(worst)}, which more trials would test"
 
 
 def make_json(comparison: Comparison) -> dict[str, Any]:
@@ -234,6 +223,7 @@ def make_json(comparison: Comparison) -> dict[str, Any]:
         **judge_comparison(comparison).as_json(),
         "before": comparison.before,
         "after": comparison.after,
+        "summary": describe_algorithms(comparison),
         "values": values,
         "outcomes": outcomes,
         "notes": _list_notes(comparison),
@@ -244,24 +234,21 @@ def make_json(comparison: Comparison) -> dict[str, Any]:
 # -- as a table ----------------------------------------------------------------------------------
 
 
-def changed_table(comparison: Comparison) -> Table:
-    """Format the changes as a table for the terminal."""
+def changed_table(comparison: Comparison, max_rows: int | None = None) -> Table:
+    """Format the changes as a table. If there are over `max_rows`, it has only the worst."""
     title = Text(f"{comparison.before} and {comparison.after}")
-    table = Table(*CHANGE_HEADINGS, box=rich.box.SIMPLE, title=title)
-    for change in comparison.shown:
-        if change.verdict != Difference.SAME:
-            row = map(Text, _list_fields(change, comparison))
-            style = "bold red" if change.verdict == Difference.WORSE else ""
-            table.add_row(*row, style=style)
+    table = Table(*CHANGE_HEADINGS, box=rich.box.SIMPLE, title=title, caption_justify="left")
+    # The shapes of `cut:every` are single long words that differ at their ends
+    table.columns[CHANGE_HEADINGS.index("fault")].overflow = "fold"
+    changes = [it for it in comparison.shown if it.verdict != Difference.SAME]
+    if max_rows is not None and len(changes) > max_rows:
+        table.caption = f"These are the {max_rows} worst of {len(changes):,} rows; --json has all."
+        changes = sorted(changes, key=_weigh, reverse=True)[:max_rows]
+    for change in changes:
+        row = map(Text, _list_fields(change, comparison))
+        style = "bold red" if change.verdict == Difference.WORSE else ""
+        table.add_row(*row, style=style)
     return table
-
-
-def _label(comparison: Comparison, algorithm: str, parameters: str) -> str:
-    """Return the label of an algorithm, with its file if another one has the same label."""
-    names = list(dict.fromkeys(change.cell.algorithm for change in comparison.shown))
-    file = disambiguating_files(names, comparison.labels)[algorithm]
-    settings = ", ".join(filter(None, [file, parameters]))
-    return Variant(algorithm, settings, comparison.labels.get(algorithm, ""), parameters).label
 
 
 def _list_fields(change: ComparedValue, comparison: Comparison) -> tuple[str, ...]:
@@ -270,23 +257,15 @@ def _list_fields(change: ComparedValue, comparison: Comparison) -> tuple[str, ..
     verdict = change.verdict.upper() if change.verdict == Difference.WORSE else change.verdict
     write = _format_time if change.what in TIME_COLUMNS else format_count
     return (
-        _label(comparison, cell.algorithm, cell.parameters),
+        name_algorithm(comparison, cell.algorithm, cell.parameters),
         str(cell.n),
-        describe_election(comparison.elections, cell),
-        _name_measure(change),
+        name_fault(comparison, cell),
+        name_measure(change),
         write(change.before),
         write(change.after),
         _format_ratio(change),
         verdict + _format_pool(change),
     )
-
-
-def _name_measure(change: ComparedValue) -> str:
-    """Name what was compared, as in `idle bytes per second (Heartbeat)`."""
-    name = MEASURE_LABELS.get(change.what, change.what)
-    if change.what in RATES:
-        name += " per second"
-    return f"{name} ({change.kind})" if change.kind else name
 
 
 def _format_time(seconds: float) -> str:
@@ -324,9 +303,13 @@ def format_markdown(comparison: Comparison) -> str:
     after = quote_markdown(comparison.after)
     lines = [f"- {line}" for line in _head_lines(comparison)]
     lines += ["", f"### {before} and {after}: {_overall_verdict(comparison)}", ""]
-    table = changed_table(comparison)
+    if summary := describe_algorithms(comparison):
+        lines += [*(f"- {escape_markdown(line)}" for line in summary), ""]
+    table = changed_table(comparison, MAX_ROWS)
     if table.rows:
         lines += [as_markdown(table), ""]
+    if table.caption:
+        lines += [str(table.caption), ""]
     described = describe_changes(comparison)
     lines += [f"- {escape_markdown(line)}" for line in described]
     lines += ["", escape_markdown(judge_comparison(comparison).format_line())]
@@ -357,7 +340,7 @@ def _head_lines(comparison: Comparison) -> tuple[str, str, str]:
 
 def _name_value(comparison: Comparison, change: ComparedValue) -> str:
     """Name what was compared, and in which cell."""
-    measure = _name_measure(change)
+    measure = name_measure(change)
     if _name_group(change) == EXACT:
         measure = f"{measure} messages"
     return f"{measure} of {_name_cell(comparison, change.cell)}"
@@ -365,23 +348,22 @@ def _name_value(comparison: Comparison, change: ComparedValue) -> str:
 
 def _find_worst(comparison: Comparison) -> ComparedValue | None:
     """Pick the change to show first: a violated property, else the largest growth."""
+    return max((it for it in comparison.shown if it.verdict in BAD), key=_weigh, default=None)
 
-    def weigh(change: ComparedValue) -> tuple[int, bool, float]:
-        growth = change.after / change.before if change.before else np.inf
-        rank = list(BAD).index(change.verdict)
-        if change.what in TIME_COLUMNS and change.verdict is Difference.UNCLEAR:
-            rank = -1  # it matters less than a time that is known to be slower
-        return rank, change.what in FAILURES, growth
 
-    bad = [change for change in comparison.shown if change.verdict in BAD]
-    return max(bad, key=weigh, default=None)
+def _weigh(change: ComparedValue) -> tuple[int, bool, float]:
+    """Return a key that is largest for the worst verdict, and within it for the largest change."""
+    smaller, larger = sorted((change.before, change.after))
+    factor = larger / smaller if 0 < smaller < np.inf else np.inf
+    if change.verdict in BAD and change.after < change.before:
+        factor = 1 / factor  # some trials send more, although the mean fell
+    return change.severity, change.what in FAILURES, factor
 
 
 def _format_growth(change: ComparedValue) -> str:
     """Format how much worse a value is than before."""
     if change.what in FAILURES:
-        old, new = change.trials
-        return f"in {change.after:g} of {new} trials, before in {change.before:g} of {old}"
+        return format_failures([change])
     write = _format_time if change.what in TIME_COLUMNS else format_count
     values = f"{write(change.after)} instead of {write(change.before)}"
     if change.risen or change.pairs[1]:
@@ -436,7 +418,7 @@ def plot_ratios_by_cell(comparison: Comparison) -> Figure:
 
     names = []
     for algorithm, parameters, n in rows:
-        names.append(f"{_label(comparison, algorithm, parameters)}, n = {n}")
+        names.append(f"{name_algorithm(comparison, algorithm, parameters)}, n = {n}")
     panels[0].set_yticks(range(len(rows)), names)
     panels[0].set_ylim(len(rows) - 0.4, -0.6)
     title = "Ratio of times, with 95% confidence interval"

@@ -40,6 +40,7 @@ from bench.trial.faults.spec import read_fault
 from bench.trial.labels import pair
 
 ADVICE = "repeat one with the options of the other, or give both to report to see them side by side"
+SWEEP_ADVICE = "to compare parameters, give both values in one run: --param ALGORITHM.NAME=OLD,NEW"
 
 
 class CellPair(NamedTuple):
@@ -200,9 +201,8 @@ def explain_no_common_cell(first: Results, second: Results) -> str:
     for old, new in product(sorted(before), sorted(after)):
         if old != new and old._replace(parameters=new.parameters) == new:
             unlike = f"{old.parameters or 'the defaults'}; {new.parameters or 'the defaults'}"
-            hint = "to see them side by side, give --param both values in one run"
             reason = f"{old.algorithm} has other parameters: {unlike}"
-            return f"{both} cannot be compared, because {reason}; {hint}"
+            return f"{both} cannot be compared, because {reason}; {SWEEP_ADVICE}"
     if before & after:
         return f"{both} cannot be compared, because their elections ran on other engines; {ADVICE}"
     for old, new in product(sorted(before), sorted(after)):

@@ -24,6 +24,8 @@ from bench.report.diff.comparison import (
     PAYLOAD,
     RATES,
     TIME_COLUMNS,
+    UNGATED,
+    VIRTUAL_CPU,
     ComparedValue,
     Difference,
 )
@@ -43,7 +45,8 @@ from bench.trial.traffic_rule import Allowance
 FAMILIES = (
     (MESSAGES.column,),
     tuple(column for column in GATED if column != MESSAGES.column),
-    tuple(column for column in COMPARED if column not in GATED),
+    UNGATED,
+    (VIRTUAL_CPU.column,),
 )
 # No machine makes an algorithm send more messages, or take more hops
 COUNTS = (MESSAGES.column, PAYLOAD.column, HOPS.column)

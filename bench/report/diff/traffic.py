@@ -8,7 +8,7 @@ import numpy as np
 import pandas as pd
 
 from bench.report.data.grouping import CellKey, Values, mark_faults, mark_virtual
-from bench.report.data.measures import DOWNTIME
+from bench.report.data.measures import DOWNTIME, MESSAGES
 from bench.report.data.results import Results
 from bench.report.data.statistic import Sample
 from bench.report.diff.comparison import (
@@ -18,6 +18,7 @@ from bench.report.diff.comparison import (
     HEARTBEATS,
     IDLE_RATES,
     PAYLOAD,
+    RATES,
     ComparedValue,
     Difference,
 )
@@ -196,24 +197,29 @@ def _read_quality(run: Results, cell: CellKey) -> Quality:
     return Quality(failed, _average(downtime) if len(downtime) else None)
 
 
-def name_larger_types(
+def name_changed_types(
     changes: list[ComparedValue], before: Results, after: Results
 ) -> list[ComparedValue]:
-    """Return the changes, with the message type that has grown most in each larger payload."""
+    """Return the changes, with the message type that has changed most in each total."""
+    signs = {Difference.WORSE: 1, Difference.BETTER: -1}
+    # These cells have a value for the type itself
+    typed = {(it.cell, it.verdict) for it in changes if it.pairs[1]}
     named = []
     for change in changes:
-        if change.what in BYTES and change.verdict is Difference.WORSE:
-            is_periodic = change.what != PAYLOAD.column
-            old, new = (_sum_by_type(run, change.cell, is_periodic) for run in (before, after))
-            growth = new.sub(old, fill_value=0)
-            change = replace(change, kind=str(growth.idxmax()) if len(growth) else None)
+        is_total = change.what == MESSAGES.column and (change.cell, change.verdict) not in typed
+        if change.verdict in signs and (is_total or change.what in BYTES):
+            old, new = (_sum_by_type(run, change) for run in (before, after))
+            growth = signs[change.verdict] * new.sub(old, fill_value=0)
+            change = replace(change, kind=str(growth.idxmax()) if (growth > 0).any() else None)
         named.append(change)
     return named
 
 
-def _sum_by_type(run: Results, cell: CellKey, is_periodic: bool) -> "pd.Series[float]":
-    """Return the payload of each message type in a mean trial of a cell."""
-    numbers = run.trials["trial"].iloc[run.cell_rows[cell]]
+def _sum_by_type(run: Results, change: ComparedValue) -> "pd.Series[float]":
+    """Return the count or the payload of each message type in a mean trial of a change's cell."""
+    trials = run.trials.iloc[run.cell_rows[change.cell]]
+    numbers = trials.loc[trials["finished"], "trial"]
     kinds = _add_payload(run.kinds[run.kinds["trial"].isin(numbers)])
-    own = kinds[kinds["is_periodic"] == is_periodic]
-    return own.groupby("kind")["payload"].sum() / len(numbers)
+    own = kinds[kinds["is_periodic"] == (change.what in RATES)]
+    column = "payload" if change.what in BYTES else "count"
+    return own.groupby("kind")[column].sum() / len(numbers)

@@ -20,7 +20,7 @@ def list_explained(book: Results, needs_events: bool) -> list[Conditions]:
     listed = sorted(book.plotted.list_conditions(), key=lambda it: it.name not in leading)
     if needs_events:
         trials = book.plotted.valid
-        logged = set(trials.loc[trials["trial"].isin(_list_stored(book)), "fault"])
+        logged = set(trials.loc[trials["trial"].isin(list_stored(book)), "fault"])
         listed = [it for it in listed if it.name in logged]
     firsts = [it for it in listed if it.stage is Stage.FIRST_ELECTION]
     faults = sorted((it for it in listed if not it.is_first), key=lambda it: it.stage)
@@ -28,7 +28,8 @@ def list_explained(book: Results, needs_events: bool) -> list[Conditions]:
 
 
 @once
-def _list_stored(book: Results) -> frozenset[int]:
+def list_stored(book: Results) -> frozenset[int]:
+    """Return the numbers of the trials whose events are stored."""
     return frozenset(stored_events(book.folder))
 
 
@@ -44,7 +45,7 @@ def select_cells(book: Results, chosen: Iterable[Conditions], needs_events: bool
     for conditions in chosen:
         own = plotted.valid[plotted.valid["fault"] == conditions.name]
         if needs_events:
-            own = own[own["trial"].isin(_list_stored(book))]
+            own = own[own["trial"].isin(list_stored(book))]
         algorithms = own.groupby("n")["algorithm"].nunique()
         possible = algorithms.index[algorithms == algorithms.max()] if needs_events else own["n"]
         if len(possible):
@@ -56,7 +57,7 @@ def select_cells(book: Results, chosen: Iterable[Conditions], needs_events: bool
 @once
 def select_median_trials(cells: Results) -> Results:
     """Select of each cell the trial that is nearest to its median, among those with events."""
-    stored = _list_stored(cells.whole)
+    stored = list_stored(cells.whole)
     chosen = [point.choose_stored(stored) for point in list_points(cells)]
     return cells.select(cells.trials["trial"].isin(chosen))
 

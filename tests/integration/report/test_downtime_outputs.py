@@ -9,7 +9,7 @@ import pytest
 
 from bench.report.data.measures import DOWNTIME, FAILOVER
 from bench.report.diff.compare import compare_results
-from bench.report.diff.output import describe_changes, judge_comparison, make_json
+from bench.report.diff.output import describe_changes, make_json
 from bench.report.plots.filters import median_trials
 from bench.report.table.sections import list_sections
 from tests.helpers.crash_trials import CRASH, LEADERLESS, crashes
@@ -67,18 +67,6 @@ def test_compare_misses_no_time_if_only_one_run_has_a_failover(tmp_path):
     stays = crashes(downtimes=[0.0] * 9, fault="partition:majority", failover_s=None)
     deposed = crashes(downtimes=SLOW, fault="partition:majority")
     assert compare_results(run_of(tmp_path / "a", stays), run_of(tmp_path / "b", deposed)).untimed == 0
-
-
-def test_compare_names_an_algorithm_whose_parameters_differ(tmp_path):
-    runs = [
-        run_of(tmp_path / name, crashes(downtimes=FAST), crashes("raft", FAST, parameters=parameters))
-        for name, parameters in (("a", ""), ("b", "pre_vote=on"))
-    ]
-    comparison = compare_results(*runs)
-    assert judge_comparison(comparison).reason.endswith("the parameters differ: Raft")
-    assert "Raft is left out, with other parameters: the defaults before, and pre_vote=on after" in describe_changes(
-        comparison
-    )
 
 
 def test_downtime_includes_the_election_that_an_old_leader_forces(tmp_path):

@@ -91,6 +91,47 @@ def test_a_violated_property_is_never_noise_and_another_failure_may_be(tmp_path)
     assert found["killed", "failed elections"].trials == (2, 1)
 
 
+def judge_failures(tmp_path, before: list[bool], after: list[bool], **columns) -> set[tuple[str, int]]:
+    """Return the verdicts on the failed elections, with their pools. The lists say which trials fail."""
+    runs = []
+    for name, marks in (("old", before), ("new", after)):
+        verdicts = ["no_leader" if it else "elected" for it in marks]
+        runs.append(run_of(tmp_path / name, trials(verdict=verdicts, within_model=False, **columns)))
+    return {(it.verdict, it.pooled) for it in compare_safety(*runs) if it.what == "failed elections"}
+
+
+def test_failures_that_no_cell_shows_alone_are_pooled_by_seed(tmp_path) -> None:
+    cells = {"n": sorted([*range(3, 15)] * 3), "seed": [*range(36)]}
+    never, once = [False] * 36, [True, False, False] * 12
+    assert judge_failures(tmp_path / "more", never, once, **cells) == {("worse", 12)}
+    assert judge_failures(tmp_path / "fewer", once, never, **cells) == {("better", 12)}
+
+
+def test_one_unlucky_seed_has_one_vote_however_many_faults_share_it(tmp_path) -> None:
+    cells = {"fault": sorted([f"loss:0.{step:02}" for step in range(1, 13)] * 3), "seed": [1, 2, 3] * 12}
+    assert judge_failures(tmp_path, [False] * 36, [True, False, False] * 12, **cells) == {("same", 0)}
+
+
+def test_each_shape_of_a_cut_has_a_vote_although_all_share_their_seed(tmp_path) -> None:
+    links = [f"f{one}-f{other}" for one in range(1, 7) for other in range(one + 1, 7)]
+    cells = {"fault": [f"cut:{it},for=5s" for it in links], "cut_shape": links, "seed": 1}
+    most = [True] * 12 + [False] * 3
+    assert judge_failures(tmp_path / "most", [False] * 15, most, **cells) == {("worse", 15), ("same", 0)}
+    assert judge_failures(tmp_path / "moved", most[::-1], most, **cells) == {("unclear", 0), ("same", 0)}
+
+
+# -- CPU time --------------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(("clock", "found"), [("virtual", ["slower"]), ("wall", [])])
+def test_the_virtual_clock_names_a_doubled_cpu_time_and_passes(tmp_path, clock, found) -> None:
+    sides = [{"cpu_s": times(factor), "option_clock": clock} for factor in (1, 2)]
+    comparison = compare_results(*two_runs(tmp_path, {"mine": sides}))
+    assert [it.verdict for it in comparison.changes if it.verdict != "same"] == found
+    assert any(line.startswith("CPU time") for line in describe_changes(comparison)) == bool(found)
+    assert not comparison.fails
+
+
 # -- what cannot be compared -----------------------------------------------------------------------------------------
 
 
@@ -147,6 +188,19 @@ def test_a_pass_names_the_cells_that_the_second_run_lacks(tmp_path) -> None:
     verdict = judge_comparison(compare_results(before, run_of(tmp_path / "new", trials("bully"))))
     assert verdict.outcome == "PASS"
     assert verdict.reason.endswith("new lacks 1 cell")
+
+
+@pytest.mark.parametrize(
+    ("columns", "reason"),
+    [
+        ({"parameters": "pre_vote=on"}, "the defaults before, and pre_vote=on after; to compare parameters, give both"),
+        ({"dead": "0"}, "for raft, old and new cannot be compared, because --dead differs"),
+    ],
+)
+def test_an_algorithm_that_escapes_the_comparison_does_not_pass_beside_another(tmp_path, columns, reason) -> None:
+    verdict = judge_comparison(compare_results(*two_runs(tmp_path, {"bully": ({}, {}), "raft": ({}, columns)})))
+    assert verdict.outcome == "INCONCLUSIVE"
+    assert reason in verdict.reason
 
 
 def test_no_mean_leaves_out_a_cell_that_lost_its_leader(tmp_path) -> None:

@@ -8,7 +8,8 @@ import pytest
 from bench.engines.base.interface import Settings
 from bench.report.data.conditions import Conditions
 from bench.report.data.grouping import CellKey
-from bench.report.diff.comparison import ComparedValue, Comparison, Difference
+from bench.report.diff.by_algorithm import describe_algorithms
+from bench.report.diff.comparison import ComparedValue, Comparison, Difference, PathChange
 from bench.report.diff.output import (
     changed_table,
     describe_changes,
@@ -53,6 +54,8 @@ def test_markdown_has_every_change_and_a_line_for_each_measure() -> None:
             "- See it: `election-bench replay new 3 -a mine.py:Mine`",
             "",
             "### `old` and `new`: worse",
+            "",
+            *(f"- {line}" for line in describe_algorithms(comparison)),
             "",
             "| algorithm | n | fault | what | before | after | after / before | verdict |",
             "| --- | --- | --- | --- | --- | --- | --- | --- |",
@@ -159,6 +162,70 @@ def test_the_table_tells_namesakes_apart_and_marks_regressions() -> None:
     assert (str(table.title), [row.style for row in table.rows]) == ("old and new", ["bold red", "", "bold red"])
 
 
+def test_a_long_table_has_its_worst_rows() -> None:
+    rises = [replace(MORE, cell=BULLY._replace(n=n), after=20 + n) for n in range(3, 13)]
+    comparison = compared(BEATS, SLOWER, *rises, BROKEN)
+    table = changed_table(comparison, 3)
+    assert [[*map(str, table.columns[place].cells)] for place in (1, 3)] == [
+        ["8", "12", "11"],
+        ["property violations", "Ok", "Ok"],
+    ]
+    assert table.caption == "These are the 3 worst of 13 rows; --json has all."
+    assert "the 8 worst of 13 rows" in format_markdown(comparison)
+    assert len(changed_table(comparison).rows) == len(make_json(comparison)["values"]) == 13
+
+
+def test_a_row_names_only_the_conditions_that_tell_its_fault_apart() -> None:
+    crashes = [Conditions("leader-crash", ("latency 20ms", ids), beats=True) for ids in ("ids best", "ids worst")]
+    elections = {it.name: it for it in (*crashes, Conditions("none", ("latency 20ms",)))}
+    changes = [replace(MORE, cell=BULLY._replace(fault=name)) for name in elections]
+    faults = changed_table(compared(*changes, elections=elections)).columns[2].cells
+    assert [*map(str, faults)] == ["leader-crash · ids best", "leader-crash · ids worst", "first election"]
+
+
+SMALL = BULLY._replace(n=3)
+
+
+@pytest.mark.parametrize(
+    ("changes", "lines"),
+    [
+        ([SAME, STEADY], []),
+        (
+            # The percentages are of all messages of a cell: 27 to 32, and 4 to 6
+            [SAME, MORE, replace(MORE, cell=SMALL, before=4, after=6), replace(SAME, cell=BULLY._replace(n=16))],
+            ["Bully: more messages (Ok), +19% to +50% in total, in 2 of 3 cells (n = 3 to 8: first election)"],
+        ),
+        (
+            [replace(SAMPLED, kind="Token"), BEATS],
+            [
+                "Ring: more messages (Token), +50% in total, in 1 of 1 cell (n = 4: leader-crash, dead 0); "
+                "fewer heartbeats, -50%, in 1 of 1 cell (n = 4: leader-crash, dead 0)"
+            ],
+        ),
+        (
+            [replace(SLOWER, cause=PathChange("objection timer", 0.1, 0.15)), UNCLEAR, NEW],
+            [
+                "Ring: more messages (Token) in 1 of 1 cell (n = 4: leader-crash, dead 0)",
+                "Bully: longer latency, +700%, in 1 of 1 cell (n = 8: first election): objection timer 100 → 150 ms",
+            ],
+        ),
+        (
+            [replace(SAMPLED, verdict=Difference.UNCLEAR)],
+            ["Ring: too few trials to rule out more messages, +50%, in 1 of 1 cell (n = 4: leader-crash, dead 0)"],
+        ),
+        (
+            [replace(FROM_0, cell=BULLY), BROKEN, replace(BROKEN, cell=SMALL, after=1, verdict=Difference.SAME)],
+            [
+                "Bully: more property violations in 1 of 2 cells (n = 8: first election): "
+                "overall in 3 of 10 trials, before in 2 of 20"
+            ],
+        ),
+    ],
+)
+def test_each_algorithm_that_changed_has_one_line(changes, lines) -> None:
+    assert describe_algorithms(compared(*changes)) == lines
+
+
 def test_json() -> None:
     cell = {"algorithm": "bully", "parameters": "", "n": 8, "fault": "none", "dead": ""}
     slower = {"before": 0.001, "after": 0.008, "ratio": 8, "low": 7, "high": 9, "p": 0.00123, "change": "slower"}
@@ -169,6 +236,7 @@ def test_json() -> None:
         "reason": "a gap",
         "before": "old",
         "after": "new",
+        "summary": ["Bully: longer latency, +700%, in 1 of 1 cell (n = 8: first election)"],
         "values": [cell | {"measure": "latency"} | slower, cell | {"measure": "Coordinator"} | same],
         "outcomes": [],
         "notes": ["a note"],

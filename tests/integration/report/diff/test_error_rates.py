@@ -2,11 +2,12 @@
 
 import re
 from dataclasses import replace
-from itertools import product
+from itertools import combinations, product
 
 import numpy as np
 import pytest
 
+from bench import api
 from bench.report.diff.compare import compare_results
 from bench.report.diff.output import describe_changes, judge_comparison
 from bench.report.diff.samples import compare_measure
@@ -142,3 +143,18 @@ def test_unchanged_code_fails_at_most_once_in_100(make_runs, grid, repeats) -> N
         changes = compare_measure(*make_runs(*case, seed=seed), "messages", set(), 1)
         failed.append(any(it.verdict == "worse" for it in changes))
     assert sum(failed) <= len(failed) // 100
+
+
+CUTS = {"algorithms": "ring,paxos", "nodes": 5, "faults": "cut:every", "trials": 1}
+LOSSES = {"algorithms": "bully,ring", "nodes": "3,5,8", "faults": ["loss:0.1", "leader-crash+loss:0.1"], "trials": 4}
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("grid", [CUTS, LOSSES], ids=["cuts", "losses"])
+def test_equal_code_fails_with_none_of_20_pairs_of_seeds(tmp_path, grid) -> None:
+    """Whether these elections fail depends on the seed."""
+    options = {"profile": "default", "engine": "simulate", **grid}
+    runs = [api.run(**options, seed=seed, out=tmp_path / str(seed)) for seed in range(7)]
+    comparisons = [compare_results(*pair) for pair in combinations(runs, 2)]
+    assert any(it.before != it.after for it in comparisons[0].changes if it.what == "failed elections")
+    assert [it for it in map(judge_comparison, comparisons) if it.outcome == "FAIL"] == []

@@ -218,7 +218,7 @@ def test_the_notes_name_all_else_that_differs(tmp_path) -> None:
         (
             {"parameters": "victory=wait"},
             "cannot be compared, because bully has other parameters: the defaults; victory=wait; "
-            "to see them side by side, give --param both values in one run",
+            "to compare parameters, give both values in one run: --param ALGORITHM.NAME=OLD,NEW",
         ),
     ],
 )
