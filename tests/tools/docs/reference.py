@@ -84,7 +84,7 @@ LIMITS = (
 )
 # How the faults begin that have a row in the written tables of faults.md
 GRAMMAR = ("crash:NODES", "pause:", "cut:", "loss:", "delay:", "duplicate:", "reorder:")
-OLDER_NAMES = ("leader-crash", "crash-recover:", "cascade:")
+NAMED_FAULTS = ("leader-crash", "crash-recover:", "cascade:")
 OPTION = re.compile(r"^  (--?[a-z][\w-]*).*\n(?: {3,}.*\n)*", re.MULTILINE)  # in a command's help
 EMPTY_SECTION = re.compile(r"^[A-Z][\w ]+:\n(\n|\Z)", re.MULTILINE)
 SECTION = re.compile(r"^(\w+):\n((?: {4}.*\n?)+)", re.MULTILINE)  # of a docstring, such as `Raises:`
@@ -127,7 +127,7 @@ def format_list(what: str, *titles: str) -> str:
 def format_algorithm_faults() -> str:
     """Tabulate the faults of algorithms, but for those that faults.md explains with its grammar."""
     forms = [form for name in FAULTS for form in list_forms(name) if "algorithms" in form.applies_to]
-    rows = [(form.syntax, form.meaning) for form in forms if not form.syntax.startswith(GRAMMAR + OLDER_NAMES)]
+    rows = [(form.syntax, form.meaning) for form in forms if not form.syntax.startswith(GRAMMAR + NAMED_FAULTS)]
     return format_table(("fault", "what happens"), rows)
 
 
