@@ -67,7 +67,7 @@ def test_an_older_run_lies_under_a_newer_one(tmp_path: Path) -> None:
     old = results_of(tmp_path / "old", timed("bully", [9.1] * 5), [noticed(0, fault=PAUSE, overlap_s=0.5)] * 3)
     new = results_of(tmp_path / "new", timed("bully", [5.1] * 5), [noticed(0, fault=PAUSE, overlap_s=0.3)] * 3)
     page = build_report(new, old).read_text()
-    assert "Pale marks, and values after “was”, are those of the run old." in page
+    assert "Pale marks, and values after “was”, are those of the run “old”." in page
     assert "Latency, before" in page
     overview = re.search('<section id="overview">.*?</table>', page, re.S)[0]
     assert re.findall(r"was [\d.]+ ?\w*", overview) == ["was 9.10"], "the messages are the same"
