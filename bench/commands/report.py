@@ -186,7 +186,9 @@ def compare(
     else:
         if summary := describe_algorithms(found):
             click.echo("\n".join(map(escape_controls, summary)) + "\n")
-            console().print_trimmed(changed_table(found, MAX_ROWS))
+        table = changed_table(found, MAX_ROWS)
+        if table.rows:
+            console().print_trimmed(table)
         click.echo("\n".join(describe_changes(found)))
         click.echo(escape_controls(judge_comparison(found).format_line()))
     if as_json:

@@ -9,13 +9,22 @@ from collections.abc import Iterator, Sequence
 from math import isfinite, isnan, nan
 
 from bench._support.plural import pluralize
-from bench.report.data.classification import FAILURES
+from bench.report.data.classification import BROKEN, FAILURES
 from bench.report.data.conditions import SHUFFLED
 from bench.report.data.grouping import CellKey
-from bench.report.data.measures import DETECTION, DOWNTIME, HOPS, LATENCY, LEADERLESS, MESSAGES
+from bench.report.data.measures import (
+    DETECTION,
+    DOWNTIME,
+    HOPS,
+    IDLE_MESSAGES,
+    LATENCY,
+    LEADERLESS,
+    MESSAGES,
+)
 from bench.report.diff.comparison import (
     PAYLOAD,
     RATES,
+    SEVERITY,
     TIME_COLUMNS,
     UNGATED,
     VIRTUAL_CPU,
@@ -24,14 +33,16 @@ from bench.report.diff.comparison import (
     Difference,
 )
 from bench.report.diff.names import MEASURE_LABELS, name_algorithm, name_fault
-from bench.trial.format_names_and_units import format_ms, join_names, name_some
+from bench.trial.format_names_and_units import algorithm_label, format_ms, join_names, name_some
 
 BY_TYPE = "by type"  # stands for the count of any message type
 # These are parts of a time, or other views of it
 DETAILS = (HOPS.column, DETECTION.column, LEADERLESS.column)
 # The measures of a topic move together, so a line names only the first of them that changed
 TOPICS = (
-    *((failure,) for failure in FAILURES),
+    (BROKEN,),
+    ("split brain", "two leaders"),
+    ("failed elections",),
     (BY_TYPE, MESSAGES.column, PAYLOAD.column),
     RATES,
     (LATENCY.column, DOWNTIME.column, *(it for it in UNGATED if it not in DETAILS)),
@@ -57,6 +68,10 @@ def describe_algorithms(comparison: Comparison) -> list[str]:
             clauses = "; ".join(_describe_group(comparison, it, values) for it in groups)
             line = f"{name_algorithm(comparison, *algorithm)}: {clauses}"
             severities[line] = groups[0][0].severity
+    for name, difference in comparison.other_parameters.items():
+        label = comparison.labels.get(name) or algorithm_label(name)
+        line = f"{label}: not compared, because its parameters differ: {difference}"
+        severities[line] = SEVERITY[Difference.UNCLEAR]
     return sorted(severities, key=lambda line: -severities[line])
 
 
@@ -68,8 +83,14 @@ def _choose_groups(values: Sequence[ComparedValue]) -> list[list[ComparedValue]]
     minor = {Difference.CHANGED}
     if Difference.WORSE in verdicts:
         minor.add(Difference.UNCLEAR)
-    major = [it for it in groups if it[0].verdict not in minor and it[0].what not in DETAILS]
-    return major or groups[:1]
+
+    def is_major(change: ComparedValue) -> bool:
+        # A rarer heartbeat is no improvement if a failover gets slower, but it is the cause
+        if change.what == IDLE_MESSAGES.column:
+            return True
+        return change.verdict not in minor and change.what not in DETAILS
+
+    return [group for group in groups if is_major(group[0])] or groups[:1]
 
 
 def _group_changes(values: Sequence[ComparedValue]) -> Iterator[list[ComparedValue]]:
@@ -104,8 +125,7 @@ def _describe_group(
     count = f"{len(cells)} of {pluralize(len({it.cell for it in values}), 'cell')}"
     where = f"in {count} ({_describe_cells(comparison, cells)})"
     if group[0].what in FAILURES:
-        counts = [it for it in values if it.what == group[0].what]
-        return f"{_name_group(group)} {where}: overall {format_failures(counts)}"
+        return f"{_name_group(group)} {where}: there {format_failures(group)}"
     size = _format_range([_compute_ratio(change, values) for change in group])
     if size and any(change.pairs[1] or change.kind for change in group):
         size += " in total"
@@ -125,7 +145,7 @@ def _name_group(group: Sequence[ComparedValue]) -> str:
     for change in group:
         if change not in totals:
             names.append(MEASURE_LABELS.get(change.what, change.what).removesuffix(", ms"))
-    return f"{_name_direction(group[0])} {join_names(list(dict.fromkeys(names)))}"
+    return f"{_name_direction(group[0])} {join_names(dict.fromkeys(names), 'or')}"
 
 
 def _list_types(counts: Sequence[ComparedValue]) -> list[str]:
@@ -147,7 +167,7 @@ def _name_direction(change: ComparedValue) -> str:
         case Difference.BETTER | Difference.FASTER:
             return fewer
         case _:
-            return "no regression, but a difference in"
+            return "a change that is no regression in"
 
 
 def _describe_cells(comparison: Comparison, cells: Sequence[CellKey]) -> str:
@@ -172,7 +192,8 @@ def format_failures(counts: Sequence[ComparedValue]) -> str:
 
 def _compute_ratio(change: ComparedValue, values: Sequence[ComparedValue]) -> float:
     """Return by which factor a value grew, or NaN. A message type has that of its cell's total."""
-    if not isnan(change.ratio):
+    # Counts with few values can have equal medians although they differ
+    if change.after == change.before and not change.pairs[1]:
         return change.ratio
     parts = [change]
     if change.pairs[1]:
@@ -201,6 +222,9 @@ def _describe_cause(comparison: Comparison, group: Sequence[ComparedValue]) -> s
         return ""
     cause, cell = max(causes, key=lambda it: abs(it[0].after - it[0].before))
     text = f"{cause.part} {format_ms(cause.before)} → {format_ms(cause.after)} ms"
+    old, new = cause.repeats
+    if old != new:
+        text += f" (×{old} → ×{new})"
     if len({it.cell for it in group}) == 1:
         return text
     return f"{text} at n = {cell.n}, {name_fault(comparison, cell)}"

@@ -80,6 +80,8 @@ class PathChange(NamedTuple):
     part: str  # such as `objection timer`
     before: float
     after: float
+    # How often a timer or a hop is on each path, since the times are sums
+    repeats: tuple[int, int] = (1, 1)
 
 
 @dataclass(frozen=True)

@@ -31,6 +31,7 @@ from bench.report.diff.paired_trials import pair_trials
 from bench.report.diff.samples import count_needed_trials, pair_samples
 from bench.runs.storage.rerun_commands import format_resume
 from bench.trial.format_names_and_units import format_count
+from bench.trial.parameter_units import join_parameters, split_parameters
 
 
 class Omission(NamedTuple):
@@ -278,9 +279,16 @@ def describe_other_parameters(before: set[CellKey], after: set[CellKey]) -> dict
     found = {}
     for cell in sorted(before - after):
         if others := newer.get(cell._replace(parameters="")):
-            old, new = (text or "the defaults" for text in (cell.parameters, min(others)))
+            old = _list_own(cell.parameters, min(others))
+            new = _list_own(min(others), cell.parameters)
             found[cell.algorithm] = f"{old} before, and {new} after"
     return found
+
+
+def _list_own(parameters: str, others: str) -> str:
+    """Format those of some parameters that the `others` do not share."""
+    own = split_parameters(parameters).items() - split_parameters(others).items()
+    return join_parameters(dict(sorted(own))) or "the default"
 
 
 def describe_left_out(

@@ -368,10 +368,9 @@ def _format_growth(change: ComparedValue) -> str:
     values = f"{write(change.after)} instead of {write(change.before)}"
     if change.risen or change.pairs[1]:
         return f"{values} on average, {_format_ratio(change)}"
-    # Among counts with few values, most pairs of trials may be equal although the medians differ
-    if np.isnan(change.ratio) or np.isclose(change.ratio, 1):
+    if np.isnan(change.ratio) or not 0 < change.before < change.after < np.inf:
         return values
-    return f"{values}, {change.ratio:.2f} times as much"
+    return f"{values}, {change.after / change.before:.2f} times as much"
 
 
 def _overall_verdict(comparison: Comparison) -> str:
@@ -379,6 +378,8 @@ def _overall_verdict(comparison: Comparison) -> str:
         return "worse"
     if comparison.gaps:
         return "not all could be compared"
+    if any(change.verdict == Difference.SLOWER for change in comparison.shown):
+        return "slower, but no regression"
     return "nothing worse"
 
 

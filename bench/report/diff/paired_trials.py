@@ -136,19 +136,21 @@ def pair_trials(before: Results, after: Results) -> pd.DataFrame:
     same = [*CELL_COLUMNS, "fixed"]
     if shared:
         same = [*CELL_COLUMNS, "seed", "topology", "ids", "initiators"]
-    kept = [*same, "occurrence", "trial", "exact", "repeated"]
+    kept = [*same, "occurrence", "trial", "counts", "repeated"]
     sides = []
     for results in (before, after):
         fixed = _predict_all(results)
-        trials = results.trials.assign(fixed=fixed, exact=fixed != "")
+        trials = results.trials.assign(fixed=fixed, counts=fixed)
+        # If all survivors start, they are others whenever an edit lets another node lead and crash
+        trials["initiators"] = trials["initiators"].mask(trials["starts"] == "all", "all")
         # Two grids of a run may hold the same trial: the first is paired with the first
         trials["occurrence"] = trials.groupby(same).cumcount()
         trials["repeated"] = trials["wall_s"].isna() & repeats
-        paired = trials["finished"] & (trials["exact"] | trials["repeated"])
+        paired = trials["finished"] & ((fixed != "") | trials["repeated"])
         sides.append(trials.loc[paired, kept])
     old, new = sides
     both = old.merge(new, on=[*same, "occurrence"], suffixes=("_a", "_b"))
-    both["exact"] = both["exact_a"] & both["exact_b"]
+    both["exact"] = (both["counts_a"] != "") & (both["counts_a"] == both["counts_b"])
     columns = [*CELL_COLUMNS, "trial_a", "trial_b", "exact"]
     is_repeated = both["repeated_a"] & both["repeated_b"]
     return both.loc[both["exact"] | is_repeated, columns]

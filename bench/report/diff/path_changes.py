@@ -1,6 +1,5 @@
 """Say why a time has changed: find the part of its critical path that changed most."""
 
-from collections import defaultdict
 from dataclasses import replace
 
 from bench.errors import BadInputError
@@ -26,34 +25,43 @@ def explain_times(
         # Under a fault, the path is that of the downtime
         is_latency = change.what == LATENCY.column and after.conditions(change.cell.fault).is_first
         if has_changed and (is_latency or change.what == DOWNTIME.column):
-            old, new = (_sum_parts(run, change) for run in (before, after))
+            old, new = (_list_parts(run, change) for run in (before, after))
             change = replace(change, cause=_find_cause(change, old, new))
         explained.append(change)
     return explained
 
 
-def _find_cause(
-    change: ComparedValue, old: dict[str, float], new: dict[str, float]
-) -> PathChange | None:
+def _find_cause(change: ComparedValue, old: list[Part], new: list[Part]) -> PathChange | None:
     """Return the part that moved furthest with the time, or None if the paths do not explain it."""
     shift = change.after - change.before
     if not old or not new or not shift:
         return None
-    explained = (sum(new.values()) - sum(old.values())) / shift
+    explained = (_add_up(new) - _add_up(old)) / shift
     if not 1 / MAX_MISMATCH <= explained <= MAX_MISMATCH:
         return None
-    parts = [PathChange(name, old.get(name, 0.0), new.get(name, 0.0)) for name in old | new]
+    names = dict.fromkeys(map(_name_part, [*old, *new]))
+    parts = [_compare_part(name, old, new) for name in names]
     return max(parts, key=lambda part: (part.after - part.before) / shift)
 
 
-def _sum_parts(run: Results, change: ComparedValue) -> dict[str, float]:
-    """Return the seconds of each part of a time in a cell's typical trial, if that has events."""
-    seconds = defaultdict[str, float](float)
-    for part in _read_path(run, change.cell):
-        # The election latency leaves out the first timeout
-        if change.what == DOWNTIME.column or part.kind is not PartKind.DETECTION:
-            seconds[_name_part(part)] += part.seconds
-    return seconds
+def _compare_part(name: str, old_path: list[Part], new_path: list[Part]) -> PathChange:
+    old, new = ([it for it in path if _name_part(it) == name] for path in (old_path, new_path))
+    change = PathChange(name, _add_up(old), _add_up(new))
+    if (old or new)[0].kind in (PartKind.TIMER, PartKind.LINK):
+        return change._replace(repeats=(len(old), len(new)))
+    return change
+
+
+def _add_up(parts: list[Part]) -> float:
+    return sum(part.seconds for part in parts)
+
+
+def _list_parts(run: Results, change: ComparedValue) -> list[Part]:
+    """List the parts of a time in a cell's typical trial; none if its events are not stored."""
+    parts = _read_path(run, change.cell)
+    if change.what == LATENCY.column:  # which leaves out the first timeout
+        return [part for part in parts if part.kind is not PartKind.DETECTION]
+    return parts
 
 
 def _read_path(run: Results, cell: CellKey) -> list[Part]:

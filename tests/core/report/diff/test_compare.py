@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from bench.errors import BadInputError
+from bench.report.diff.by_algorithm import describe_algorithms
 from bench.report.diff.compare import compare_results
 from bench.report.diff.exact_counts import compare_counts
 from bench.report.diff.failures import compare_safety
@@ -193,7 +194,7 @@ def test_a_pass_names_the_cells_that_the_second_run_lacks(tmp_path) -> None:
 @pytest.mark.parametrize(
     ("columns", "reason"),
     [
-        ({"parameters": "pre_vote=on"}, "the defaults before, and pre_vote=on after; to compare parameters, give both"),
+        ({"parameters": "pre_vote=on"}, "the default before, and pre_vote=on after; to compare parameters, give both"),
         ({"dead": "0"}, "for raft, old and new cannot be compared, because --dead differs"),
     ],
 )
@@ -201,6 +202,21 @@ def test_an_algorithm_that_escapes_the_comparison_does_not_pass_beside_another(t
     verdict = judge_comparison(compare_results(*two_runs(tmp_path, {"bully": ({}, {}), "raft": ({}, columns)})))
     assert verdict.outcome == "INCONCLUSIVE"
     assert reason in verdict.reason
+
+
+def test_the_first_line_names_only_the_parameter_that_differs(tmp_path) -> None:
+    raft = ({"parameters": "pre_vote=on,timeout=8"}, {"parameters": "pre_vote=on,timeout=10"})
+    comparison = compare_results(*two_runs(tmp_path, {"bully": ({}, {}), "raft": raft}))
+    assert describe_algorithms(comparison) == [
+        "Raft: not compared, because its parameters differ: timeout=8 before, and timeout=10 after"
+    ]
+
+
+def test_simulations_of_one_seed_are_a_pair_although_another_leader_crashed(tmp_path) -> None:
+    crash = SIMULATED | {"n": 3, "fault": "leader-crash", "faults_planned": 1, "faults_fired": 1, "seed": [1, 2]}
+    sides = [crash | {"initiators": survivors} for survivors in (["0,1", "0,1"], ["0,1", "1,2"])]
+    (change,) = compare_counts(*(with_kinds(run, Vote=[3, 3]) for run in two_runs(tmp_path, {"mine": sides})))[0]
+    assert change.pairs == (0, 2)
 
 
 def test_no_mean_leaves_out_a_cell_that_lost_its_leader(tmp_path) -> None:

@@ -210,6 +210,20 @@ SMALL = BULLY._replace(n=3)
             ],
         ),
         (
+            [replace(SLOWER, ratio=6, cause=PathChange("election timer", 0.25, 2.0, (1, 7)))],
+            [
+                "Bully: longer latency, +700%, in 1 of 1 cell (n = 8: first election): "
+                "election timer 250 → 2,000 ms (×1 → ×7)"
+            ],
+        ),
+        (
+            [SLOWER, ComparedValue(BULLY, "idle_messages_s", 80, 40, Difference.CHANGED)],
+            [
+                "Bully: longer latency, +700%, in 1 of 1 cell (n = 8: first election); "
+                "a change that is no regression in idle messages, -50%, in 1 of 1 cell (n = 8: first election)"
+            ],
+        ),
+        (
             [replace(SAMPLED, verdict=Difference.UNCLEAR)],
             ["Ring: too few trials to rule out more messages, +50%, in 1 of 1 cell (n = 4: leader-crash, dead 0)"],
         ),
@@ -217,7 +231,7 @@ SMALL = BULLY._replace(n=3)
             [replace(FROM_0, cell=BULLY), BROKEN, replace(BROKEN, cell=SMALL, after=1, verdict=Difference.SAME)],
             [
                 "Bully: more property violations in 1 of 2 cells (n = 8: first election): "
-                "overall in 3 of 10 trials, before in 2 of 20"
+                "there in 2 of 5 trials, before in 1 of 10"
             ],
         ),
     ],

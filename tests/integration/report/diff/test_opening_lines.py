@@ -43,7 +43,7 @@ def runs(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def test_a_changed_time_names_the_part_of_its_critical_path(runs: Path) -> None:
     (longer,) = describe_algorithms(compare_runs(runs / "before", runs / "slower"))
-    assert re.match(r"Edited: longer latency and downtime, .* in 4 of 4 cells .*: answer timer 100 → 150 ms", longer)
+    assert re.match(r"Edited: longer latency or downtime, .* in 4 of 4 cells .*: answer timer 100 → 150 ms", longer)
     (shorter,) = describe_algorithms(compare_runs(runs / "slower", runs / "before"))
     assert "answer timer 150 → 100 ms" in shorter
 
