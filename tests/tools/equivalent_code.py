@@ -65,6 +65,9 @@ def write_default_profile(release: Path, profile: Path) -> Path:
     for grid in grids:
         grid["engine"] = "simulate"
         grid.pop("fewer_trials", None)
+        # Which initiators `spread` picks may differ between releases. Merges pool them, as they do with `one`
+        if grid.get("initiators") == "spread":
+            grid["initiators"] = "one"
         if grid.get("algorithms") == ["all"]:  # a new algorithm would shift the numbers of the trials
             grid["algorithms"] = sorted(known & ALGORITHMS.keys())
     profile.write_text("[[also]]\n".join(map(format_toml, grids)), encoding="utf-8")
