@@ -15,11 +15,12 @@ from msgspec.structs import replace
 from bench._support.plural import pluralize
 from bench.engines.base.interface import Settings
 from bench.errors import ElectionBenchWarning
+from bench.runs.corrected_cells import CellTrial, find_outdated, read_cell_row
 from bench.runs.engine_registry import get_engine
 from bench.runs.row_conditions import format_condition, name_initiator
 from bench.runs.storage.manifest import Manifest
 from bench.runs.stored_trials import TrialReader
-from bench.trial.corrections import list_corrections
+from bench.trial.corrections import CORRECTIONS
 from bench.trial.ids_initiators_seed import NAMED_INITIATORS
 from bench.trial.row import GRID_COLUMNS, OPTION_COLUMNS, Row, SystemTrial, Trial, list_cells
 
@@ -50,21 +51,28 @@ def trial_key(row: Row) -> Hashable:
     return tuple(round(it, DECIMALS) if type(it) is float else it for it in values)
 
 
-def list_keys(part: Part, parts: Sequence[Part]) -> list[Hashable]:
-    """Return the key of each trial of a run, with its corrections and a simulation's conditions.
+def list_keys(parts: Sequence[Part]) -> dict[Path, list[Hashable]]:
+    """Return the key of each trial of each run, with all that sets its cell apart.
 
-    Two cells may share some simulations, such as those that end before either horizon. Without
-    them, one cell would keep a biased sample.
+    Two cells may share some simulations, such as those that end before either horizon, or those
+    that a correction has not changed. Without them, one cell would keep a biased sample.
     """
-    reader = TrialReader(part.manifest, *(it.manifest for it in parts))
-    schedule = reader.schedule
-    keys = list[Hashable]()
-    for row in part.rows:
-        # Older rows lack the columns of some options, so these are read from the grid
-        grid = schedule.grid_of(row.trial) if schedule.total else schedule.settings
-        conditions = list_conditions(row, grid) if is_simulated(row) else ()
-        keys.append((trial_key(row), conditions, list_corrections(reader.read_row(row))))
-    return keys
+    distinct = dict[CellTrial, CellTrial]()  # so that equal ones share their memory
+    found = defaultdict[Path, list[tuple[Hashable, CellTrial]]](list)
+    for part in parts:
+        reader = TrialReader(part.manifest, *(it.manifest for it in parts))
+        schedule = reader.schedule
+        for row in part.rows:
+            # Older rows lack the columns of some options, so these are read from the grid
+            grid = schedule.grid_of(row.trial) if schedule.total else schedule.settings
+            conditions = list_conditions(row, grid) if is_simulated(row) else ()
+            trial = read_cell_row(reader, row)
+            trial = distinct.setdefault(trial, trial)
+            found[part.folder].append(((trial_key(row), conditions), trial))
+
+    outdated = [find_outdated(it, distinct) for it in CORRECTIONS if not it.columns]
+    sides = {trial: tuple(trial in some for some in outdated) for trial in distinct}
+    return {it.folder: [(key, sides[trial]) for key, trial in found[it.folder]] for it in parts}
 
 
 def list_conditions(row: Row, grid: Settings) -> tuple[str, ...]:
@@ -78,7 +86,7 @@ def list_conditions(row: Row, grid: Settings) -> tuple[str, ...]:
 
 def drop_repeated(parts: Sequence[Part]) -> list[Part]:
     """Return the runs with each trial once, and warn of what is left out."""
-    keys = {part.folder: list_keys(part, parts) for part in parts}
+    keys = list_keys(parts)
     needed = find_needed(parts, keys)
     owners = dict[Hashable, Path]()
     kept = dict[Path, Part]()

@@ -34,7 +34,7 @@ def copy_as_unedited(stored: Path, out: Path) -> Path:
     """Copy a run with today's checksums of its algorithms, whose edits only a release records."""
     path = shutil.copytree(stored, out) / "manifest.json"
     manifest = json.loads(path.read_text())
-    for name in manifest["sources"]:
+    for name in manifest.get("sources", ()):
         manifest["sources"][name] = hash_sources(name)
         manifest.get("bases", {}).pop(name, None)
     path.write_text(json.dumps(manifest))

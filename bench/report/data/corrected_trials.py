@@ -7,14 +7,17 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
-from bench.report.data.grouping import CELL_COLUMNS, has_heartbeats
+from bench.report.data.grouping import CELL_COLUMNS
+from bench.runs.corrected_cells import (
+    CELL_TRIAL_COLUMNS,
+    CellTrial,
+    find_outdated,
+    name_fault,
+    read_cell_trial,
+)
 from bench.runs.storage.manifest import Manifest
-from bench.runs.stored_trials import READ_COLUMNS, TrialReader, list_old_settings
-from bench.trial.corrections import CORRECTIONS, Correction, OldSetting, StoredTrial
-
-# A correction that concerns one trial concerns all that agree with it in these. Otherwise, those
-# that it picks by their outcome would leave a biased sample
-CELL = ("algorithm", "parameters", "n", "fault_spec", "engine", "topology", "dead", "link_delay")
+from bench.runs.stored_trials import TrialReader, list_old_settings
+from bench.trial.corrections import CORRECTIONS, Correction, OldSetting
 
 
 class Sides(NamedTuple):
@@ -39,10 +42,8 @@ def divide_trials(
     trials: pd.DataFrame, reader: TrialReader, of_columns: bool = False
 ) -> dict[Correction, Sides]:
     """Return the sides of each correction of whole trials, or of each `of_columns`."""
-    # A run can have millions of trials, but few that differ to a correction
-    distinct = dict[StoredTrial, int]()
+    distinct = dict[CellTrial, int]()
     places = [distinct.setdefault(it, len(distinct)) for it in _read_trials(trials, reader)]
-    cells = trials.groupby([*(trials[it] for it in CELL), has_heartbeats(trials)]).ngroup()
 
     def spread(marks: Sequence[bool]) -> "pd.Series[bool]":
         return pd.Series(np.array(marks)[places], trials.index, dtype=bool)
@@ -51,17 +52,20 @@ def divide_trials(
     for correction in CORRECTIONS:
         if bool(correction.columns) != of_columns:
             continue
-        is_older = spread([correction.is_newer_than(it) for it in distinct])
-        is_concerned = is_older & spread([correction.concerns(it) for it in distinct])
-        sides[correction] = Sides(is_older & cells.isin(cells[is_concerned]), ~is_older)
+        outdated = find_outdated(correction, distinct)
+        sides[correction] = Sides(
+            is_outdated=spread([it in outdated for it in distinct]),
+            is_newer=spread([not correction.is_newer_than(it.stored) for it in distinct]),
+        )
     return sides
 
 
-def _read_trials(trials: pd.DataFrame, reader: TrialReader) -> Iterator[StoredTrial]:
-    rows = trials[["fault_spec", "real", *READ_COLUMNS]].itertuples(index=False)
+def _read_trials(trials: pd.DataFrame, reader: TrialReader) -> Iterator[CellTrial]:
+    rows = trials[["fault_spec", "real", *CELL_TRIAL_COLUMNS]].itertuples(index=False)
     for fault, is_real, *values in rows:
         cells = (None if pd.isna(it) else it for it in values)
-        yield reader.read_cells(dict(zip(READ_COLUMNS, cells, strict=True)), fault, is_real)
+        by_column = dict(zip(CELL_TRIAL_COLUMNS, cells, strict=True))
+        yield read_cell_trial(reader, by_column, fault, is_real)
 
 
 def clear_outdated_columns(trials: pd.DataFrame, manifest: Manifest) -> None:
@@ -83,7 +87,7 @@ def name_rules(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[str]":
     # A trial is named after its earliest correction, which implies the later ones. An old setting
     # does not imply them, since a resumed run keeps it. So each has a name of its own
     names: dict[OldSetting | None, pd.Series[str]] = defaultdict(unnamed.copy)
-    faults = trials["fault_spec"]
+    faults = pd.Series(map(name_fault, trials["fault_spec"], trials["cut_shape"]), trials.index)
     for correction, sides in reversed(divide_trials(trials, TrialReader(manifest)).items()):
         is_apart = sides.is_outdated & faults.isin(faults[sides.is_newer].unique())
         names[correction.undone_by].loc[is_apart] = correction.label
