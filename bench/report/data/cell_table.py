@@ -7,7 +7,7 @@ import pandas as pd
 
 from bench.report.data.grouping import CELL_COLUMNS, group_trials
 from bench.report.data.measures import Measure
-from bench.report.data.statistic import MEDIAN, Sample, Statistic
+from bench.report.data.statistic import MEDIAN, Estimate, Sample, Statistic
 
 # The statistic with its 95% interval; how many trials have the measure, and their values
 FIELDS = {
@@ -47,8 +47,18 @@ def tabulate_cells(
             own = values[counted]
             sample = Sample(own, counted, columns, is_correlated)
             measured.append(number)
-            cells.append(
-                (*measure.estimate(sample, statistic), len(own), own.min(), own.max(), sample)
-            )
+            estimate = _estimate(measure, sample, statistic)
+            cells.append((*estimate, len(own), own.min(), own.max(), sample))
     # Typed from the start, because `astype` would take a third of the time for a small run
     return pd.DataFrame(np.array(cells, dtype=[*FIELDS.items()]), grouped.index[measured])
+
+
+def _estimate(measure: Measure, sample: Sample, statistic: Statistic) -> Estimate:
+    """Return the statistic of all trials, with an interval in which a seed counts once."""
+    value, low, high = measure.estimate(sample, statistic)
+    distinct = sample.drop_repeated_seeds()
+    if distinct is sample:
+        return value, low, high
+    _, low, high = measure.estimate(distinct, statistic)
+    # Unlike `min` and `max`, these keep the NaN of a missing interval
+    return value, np.minimum(low, value), np.maximum(high, value)

@@ -37,6 +37,21 @@ class Sample(NamedTuple):
         """Return another column of its trials."""
         return self.columns(column)[self.rows]
 
+    def drop_repeated_seeds(self) -> "Sample":
+        """Return it with only the first trial of each seed, as far as a seed decides the values.
+
+        Merged runs may share their seeds, and then repeat the same elections. But a time on real
+        processes is a new measurement, and so is all that a real system does.
+        """
+        _, firsts = np.unique(self.read("seed"), return_index=True)
+        if len(firsts) == len(self.values) or self.read("real").any():
+            return self
+        if self.is_correlated and pd.notna(self.read("wall_s")).any():
+            return self
+        # An average of each seed's trials would have thinner tails than single trials have
+        firsts.sort()
+        return self._replace(values=self.values[firsts], rows=self.rows[firsts])
+
     def split_rounds(self) -> list[Values]:
         """Return the values of each round; none if the single trials serve as independent samples.
 
@@ -51,9 +66,10 @@ class Sample(NamedTuple):
         return [self.values[rounds == number] for number in sorted(numbers)]
 
     def select_independent(self, average: Callable[[list[float]], float] = median) -> Values:
-        """Return the independent samples: the average of each round, or else the trials."""
-        rounds = self.split_rounds()
-        return np.array([average(it.tolist()) for it in rounds]) if rounds else self.values
+        """Return the independent samples: the average of each round, or else a trial a seed."""
+        if rounds := self.split_rounds():
+            return np.array([average(it.tolist()) for it in rounds])
+        return self.drop_repeated_seeds().values
 
     def subtract(self, other: "Sample") -> "Sample":
         """Return the difference in each scenario that both have, which is that of one seed."""
