@@ -41,32 +41,39 @@ def make_folder(path: Path) -> Path:
     return path
 
 
-def replace_file(path: Path, data: bytes, keep: bool = False) -> None:
+def replace_file(path: Path, data: bytes, keep: bool = False) -> Path | None:
     """Replace a file atomically: it has either its old content or the new one.
 
     A symbolic link at `path` is replaced, never followed. With `keep`, the old content is saved as
-    a numbered backup.
+    a numbered backup, whose path is returned.
     """
+    backup = next_backup_path(path) if keep else None
     temporary = path.with_name(f".{path.name}.new")
     with _writing(path):
         # A killed command may have left one behind
         temporary.unlink(missing_ok=True)
         try:
             write_and_sync(temporary, data)
-            if keep:
-                write_and_sync(next_backup_path(path), path.read_bytes())
+            if backup:
+                write_and_sync(backup, path.read_bytes())
             temporary.replace(path)
         finally:
             temporary.unlink(missing_ok=True)
+    return backup
 
 
 def write_and_sync(path: Path, data: bytes) -> None:
-    """Create a file and fsync it."""
-    with path.open("xb") as file:
-        file.write(data)
-        file.flush()
-        # Otherwise a power cut could leave neither the old file nor the new one
-        os.fsync(file.fileno())
+    """Create a file and fsync it. If that fails, remove it, lest a part pass for the whole."""
+    file = path.open("xb")
+    try:
+        with file:
+            file.write(data)
+            file.flush()
+            # Otherwise a power cut could leave neither the old file nor the new one
+            os.fsync(file.fileno())
+    except BaseException:
+        path.unlink()
+        raise
 
 
 def next_backup_path(path: Path) -> Path:
