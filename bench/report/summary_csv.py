@@ -1,9 +1,11 @@
 """Tabulate the cells of the page for `summary.csv`, which `bench/docs/columns.md` describes."""
 
+import csv
 import math
 import warnings
 from collections import Counter
 from collections.abc import Iterator
+from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
@@ -11,8 +13,10 @@ import pandas as pd
 
 from bench._support.atomic_write import replace_file
 from bench._support.escaping import escape_csv, pad_decimals
+from bench._support.text_files import to_utf8
 from bench.errors import ElectionBenchWarning
 from bench.report.data.axes import Value, find_axes
+from bench.report.data.condition_columns import CONDITIONS
 from bench.report.data.figure_subsets import name_settings
 from bench.report.data.grouping import CellKey
 from bench.report.data.measures import DOWNTIME, FAILOVER, LATENCY, MESSAGES, Caveat
@@ -21,29 +25,62 @@ from bench.report.table.cells import Cell
 from bench.report.table.outcomes import MEANINGS, Outcome
 from bench.report.table.pattern_cells import Tally, list_tallies
 from bench.report.table.sections import Section, list_sections
-from bench.runs.storage.tolerant_csv_reader import read_file
+from bench.runs.storage.tolerant_csv_reader import (
+    MAX_CELL_CHARS,
+    normalize_column,
+    number_lines,
+    read_file,
+    split_header,
+)
 
 Record = dict[str, Any]
 KEY = ["pattern", "algorithm", "n"]  # no two rows have the same
 
 
 def write_summary(results: Results) -> None:
-    """Write `summary.csv` into the directory of a run, unless its user has a file of that name."""
+    """Write `summary.csv` into the directory of a run, unless its user has a file of that name.
+
+    If the user has added a column to an earlier summary, that file is kept as a numbered backup.
+    """
     path = results.folder / "summary.csv"
-    if _has_other_columns(path):
+    former = _read_columns(path)
+    if former and not set(KEY) <= set(former):
         what = f"{path} has other columns than a report writes, and is left as it is"
         hint = "rename it and repeat the report to get the page's values"
         warnings.warn(f"{what}; {hint}", ElectionBenchWarning, 2)
-    else:
-        replace_file(path, format_csv(tabulate_summary(results)).encode())
+        return
+    summary = tabulate_summary(results)
+    # A second column with one of our names is the user's, too
+    added = Counter(former) - Counter(_list_own_columns(results, summary))
+    if backup := replace_file(path, format_csv(summary).encode(), keep=bool(added)):
+        names = ", ".join(repr(name) if name else "one without a name" for name in added)
+        what = f"{path} had columns that no report writes ({names})"
+        warnings.warn(f"{what}; the old file is kept as {backup}", ElectionBenchWarning, 2)
 
 
-def _has_other_columns(path: Path) -> bool:
+def _read_columns(path: Path) -> list[str]:
+    """Return the name of each column of a table that has a name or a value; none without a file."""
     try:
-        content = read_file(path)
+        lines = [line for _, line in number_lines(to_utf8(read_file(path)), complete=True)]
     except OSError:
-        return False
-    return bool(content) and not content.startswith(",".join(KEY).encode())
+        return []
+    if not lines:
+        return []
+    csv.field_size_limit(MAX_CELL_CHARS)
+    names, delimiter, _ = split_header(lines[0])
+    texts = (line.decode(errors="replace") for line in lines[1:])
+    rows = csv.reader(texts, delimiter=delimiter, skipinitialspace=True)
+    return [column[0] for column in zip_longest(names, *rows, fillvalue="") if any(column)]
+
+
+def _list_own_columns(results: Results, summary: pd.DataFrame) -> set[str]:
+    """List the columns that a summary of a run may have had, also with other trials or releases."""
+    options = {*CONDITIONS, "link_delay"}
+    for part in (results.textbook, name_settings(results.systems), results.cuts):
+        if not part.trials.empty:
+            options.update(find_axes(part).options)
+    names = [*summary.columns, *options, *(f"{name}_ms" for name in options)]
+    return set(map(normalize_column, names))
 
 
 def tabulate_summary(results: Results) -> pd.DataFrame:

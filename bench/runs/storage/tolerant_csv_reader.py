@@ -164,12 +164,21 @@ def explain_line(error: Exception) -> str:
     return f"it is damaged: {error}"
 
 
-def read_header(path: Path, line: bytes, layout: Layout[Any]) -> Header:
-    """Parse the first line of a table; unknown columns are ignored."""
+def split_header(line: bytes) -> Header:
+    """Split the first line of a table into the names of all its columns."""
     text = line.decode(errors="replace")
     delimiter = max(",;\t", key=text.count)
     cells = next(csv.reader([text], delimiter=delimiter, skipinitialspace=True), [])
-    names = [cell.strip().lower().replace(" ", "_") for cell in cells]
+    return Header([normalize_column(cell) for cell in cells], delimiter)
+
+
+def normalize_column(name: str) -> str:
+    return name.strip().lower().replace(" ", "_")
+
+
+def read_header(path: Path, line: bytes, layout: Layout[Any]) -> Header:
+    """Parse the first line of a table; unknown columns are ignored."""
+    names, delimiter, _ = split_header(line)
     added = [name for name in names if name and name not in layout.kinds]
     lacking = [name for name in layout.kinds if name not in names]
     for name in added:

@@ -9,14 +9,13 @@ import pandas as pd
 import pytest
 
 from bench import api
-from bench.errors import ElectionBenchWarning
 from bench.report.html_report import build_report
 from bench.report.plots.drawing.svg_panels import FigurePanel
 from bench.report.plots.failure_patterns import plot_failure_patterns
 from bench.report.plots.figure_spec import Place
 from bench.report.plots.placement import INTERVAL_KEY, list_places, split_figure
 from bench.report.plots.render import list_figures
-from bench.report.summary_csv import KEY, format_csv, tabulate_summary, write_summary
+from bench.report.summary_csv import KEY, format_csv, tabulate_summary
 from bench.report.table.findings import list_findings
 from bench.report.table.grids import Grid
 from bench.report.table.overview import make_overview
@@ -171,18 +170,6 @@ def mostly_leaderless(tmp_path):
     crash = {"fault": "leader-crash", "faults_planned": 1, "faults_fired": 1, **served(0.3)}
     failed = crash | FAILED | {"serves_at_end": False}
     return run_of(tmp_path / "run", trials(count=2, **crash), trials(count=3, **failed), trials("ring", 5, **failed))
-
-
-def test_a_report_replaces_its_own_summary_but_not_a_users(tmp_path):
-    run = run_of(tmp_path / "run", trials())
-    path = run.folder / "summary.csv"
-    path.write_text("pattern,algorithm,n\n")
-    write_summary(run)
-    assert len(pd.read_csv(path)) == 1
-    path.write_text("my,notes\n")
-    with pytest.warns(ElectionBenchWarning, match="left as it is"):
-        write_summary(run)
-    assert path.read_text() == "my,notes\n"
 
 
 def test_the_summary_counts_the_trials_that_failed(mostly_leaderless):

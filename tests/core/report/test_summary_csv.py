@@ -1,0 +1,101 @@
+"""A report renews its `summary.csv` however that was saved, and loses no column of its user."""
+
+import errno
+import os
+
+import pytest
+
+from bench.errors import ElectionBenchWarning, HarnessError
+from bench.report.summary_csv import write_summary
+from tests.helpers.written_runs import run_of, trials
+
+pytestmark = pytest.mark.filterwarnings("error")
+
+OLD = "pattern,algorithm,n,trials\nFirst election,Bully,8,99\n"
+ADDED = "pattern,algorithm,n,remark\nFirst election,Bully,8,checked\n"
+SAVED = {
+    "plain": lambda text: text.encode(),
+    "bom": lambda text: text.replace("\n", "\r\n").encode("utf-8-sig"),
+    "utf-16": lambda text: text.replace(",", "\t").encode("utf-16"),
+    "semicolons": lambda text: ("sep=;\n" + text.replace(",", ";")).encode(),
+    "quotes": lambda text: "".join('"' + '","'.join(line.split(",")) + '"\n' for line in text.splitlines()).encode(),
+    "reordered": lambda text: "\n".join(",".join(line.split(",")[::-1]) for line in text.splitlines()).encode(),
+    "typed": lambda text: ("\n" + text.title().replace(",", ", ")).encode(),
+    "empty columns": lambda text: text.replace("\n", ",,\n").encode(),
+}
+
+
+@pytest.fixture(scope="module")
+def results(tmp_path_factory):
+    return run_of(tmp_path_factory.mktemp("summary") / "run", trials(parameters="suspects=skip"))
+
+
+@pytest.fixture
+def path(results):
+    for left in results.folder.glob("summary.*"):
+        left.unlink()
+    return results.folder / "summary.csv"
+
+
+def read_copies(path):
+    return {copy.name: copy.read_bytes() for copy in path.parent.glob("*summary.csv.*")}
+
+
+@pytest.mark.parametrize("saved", SAVED)
+def test_a_summary_that_was_only_saved_again_is_renewed(results, path, saved):
+    path.write_bytes(SAVED[saved](OLD))
+    write_summary(results)
+    assert b"mean_messages" in path.read_bytes()
+    assert read_copies(path) == {}
+
+
+@pytest.mark.parametrize("saved", SAVED)
+def test_an_added_column_is_kept_in_a_copy(results, path, saved):
+    path.write_bytes(SAVED[saved](ADDED))
+    with pytest.warns(ElectionBenchWarning, match=r"\('remark'\); .*summary\.csv\.1$"):
+        write_summary(results)
+    write_summary(results)
+    assert b"mean_messages" in path.read_bytes()
+    assert read_copies(path) == {"summary.csv.1": SAVED[saved](ADDED)}
+
+
+@pytest.mark.parametrize(
+    "header", ["pattern,algorithm,n,note,", "pattern,algorithm,n,note", "pattern,algorithm,n,note,Note"]
+)
+def test_a_column_needs_no_name_of_its_own_and_an_earlier_copy_stays(results, path, header):
+    path.with_name("summary.csv.1").write_bytes(b"earlier")
+    former = f"{header}\nFirst election,Bully,8,,checked\n".encode()
+    path.write_bytes(former)
+    with pytest.warns(ElectionBenchWarning, match=r"summary\.csv\.2$"):
+        write_summary(results)
+    assert read_copies(path) == {"summary.csv.1": b"earlier", "summary.csv.2": former}
+
+
+def test_a_column_that_only_some_reports_write_causes_no_copy(results, path):
+    path.write_text("pattern,algorithm,n,link_delay_ms,ids,rules,suspects,delta_ms\n")
+    write_summary(results)
+    assert read_copies(path) == {}
+
+
+@pytest.mark.parametrize("content", [b"my,notes\n", b"algorithm,n\nBully,8\n", b'PK\x03\x04\0\xff\n"\0'])
+def test_a_file_without_the_key_columns_is_left(results, path, content):
+    path.write_bytes(content)
+    with pytest.warns(ElectionBenchWarning, match="left as it is"):
+        write_summary(results)
+    assert (path.read_bytes(), read_copies(path)) == (content, {})
+
+
+@pytest.mark.parametrize("room", [0, 1], ids=["for no file", "for one file"])
+def test_a_full_disk_loses_no_column_and_leaves_no_partial_copy(results, path, monkeypatch, room):
+    written = []
+
+    def sync(descriptor):
+        if len(written) == room:
+            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+        written.append(descriptor)
+
+    path.write_text(ADDED)
+    monkeypatch.setattr(os, "fsync", sync)
+    with pytest.raises(HarnessError, match="cannot write"):
+        write_summary(results)
+    assert (path.read_text(), read_copies(path)) == (ADDED, {})
