@@ -75,6 +75,7 @@ def report(  # noqa: PLR0913 (the options of the command)
 
     Example: election-bench report results/latest --against results/before
     """
+    from bench.report.data.frames import check_memory
     from bench.report.html_report import build_report
     from bench.runs.merge import store_joined
     from bench.runs.storage.reader import find_run
@@ -97,6 +98,8 @@ def report(  # noqa: PLR0913 (the options of the command)
     if out and not are_several:
         raise BadInputError("--out: only several runs need a new directory; leave it out")
     older = None if against is None else find_run(against)
+    if are_several:
+        check_memory(set(runs), is_merge=True)
     run = store_joined(runs, out or "", typed_command()) if are_several else Run(runs[0])
     click.echo(build_report(run.folder, older, figures, advice))
     if paper:

@@ -9,6 +9,7 @@ import csv
 import os
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from itertools import islice
 from pathlib import Path
 from typing import Any, NamedTuple, get_args, get_type_hints
@@ -31,9 +32,12 @@ from bench.trial.tolerated_failure_rate import FailureRateTracker
 
 CHUNK_ROWS = 2000
 MAX_EXACT_FLOAT32 = 2**24
-# Peak memory of a report for each byte of trials.csv and kinds.csv. It was 4.1 for 60,000 trials
-# of the default profile; tests/perf/report_memory.py measures it
-MEMORY_PER_STORED_BYTE = 5
+# Lower bounds of the bytes that a trial needs, so that no run is refused that fits. A run of one
+# cell took 1,900 in a report, 1,600 as the second run of `compare`, and 5,200 in a merge. The size
+# of a table is no guide: rows of 1,000 nodes take 20 times the disk, but not the memory.
+# tests/perf/report_memory.py measures it
+MIN_TRIAL_BYTES = 1500
+MIN_MERGED_TRIAL_BYTES = 4000
 # Column dtypes, without and with missing values
 _TYPES: dict[type, Any] = {int: "int64", float: "float64", bool: "bool", str: "str"}
 _TYPES_WITH_GAPS: dict[type, Any] = {int: "float64", float: "float64", bool: "boolean"}
@@ -67,15 +71,25 @@ def count_stored_bytes(folder: Path) -> int:
     return sum(path.stat().st_size for path in tables if os.path.isfile(path))
 
 
-def check_memory(folders: Iterable[Path]) -> None:
-    """Raise BadInputError if a report of these runs would not fit into the available memory."""
-    stored = sum(map(count_stored_bytes, folders))
-    needed = MEMORY_PER_STORED_BYTE * stored
+def _count_stored_trials(folder: Path) -> int:
+    """Count the rows of `trials.csv` without parsing them; its reader reports any damage."""
+    path = folder / "trials.csv"
+    if os.path.isfile(path):
+        with suppress(OSError), path.open("rb") as file:
+            # A spreadsheet may add a million lines without a cell
+            return sum(1 for line in islice(file, 1, None) if line.strip(b' ,;\t"\r\n\0'))
+    return 0
+
+
+def check_memory(folders: Iterable[Path], is_merge: bool = False) -> None:
+    """Raise BadInputError if these runs cannot fit into the available memory together."""
+    trials = sum(map(_count_stored_trials, folders))
+    needed = trials * (MIN_MERGED_TRIAL_BYTES if is_merge else MIN_TRIAL_BYTES)
     _, available = read_memory()
     if needed > available:
         raise BadInputError(
-            f"{stored / 1e9:,.1f} GB of rows need about {needed / 1e9:,.1f} GB of memory, and "
-            f"{available / 1e9:,.1f} GB are available; use a larger machine, or fewer trials a run"
+            f"{trials:,} trials need at least {needed / 1e9:,.2f} GB of memory, and "
+            f"{available / 1e9:,.2f} GB are available; use a larger machine, or fewer trials a run"
         )
 
 

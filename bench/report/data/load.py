@@ -61,7 +61,7 @@ def load_results(
         BadInputError: if a directory is not a run, cannot be read, or does not fit into memory.
     """
     folders = [folder, *more]
-    check_memory(folders)
+    check_memory(set(folders), is_merge=bool(more))
     if more:
         manifest, rows, counts, _ = join_runs(folders)
         trials, kinds = make_frames(rows, counts)

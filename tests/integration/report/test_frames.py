@@ -16,6 +16,7 @@ from bench.report.plots.render import list_figures
 from bench.runs.storage.reader import read_kinds, read_rows
 from tests.helpers.fake_runs import grid, make_trial, write_run
 from tests.helpers.fake_system_runs import recipe
+from tests.helpers.in_process import invoke
 from tests.helpers.projected_run import projected_run
 
 
@@ -52,11 +53,27 @@ def test_compact_frames_keep_large_counts_exact() -> None:
 def test_a_run_that_cannot_fit_is_refused_before_it_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     folder = write_run(tmp_path / "run", [make_trial(0)])
     with (folder / "trials.csv").open("ab") as file:
-        file.truncate(3_000_000_000)  # sparse
-    monkeypatch.setattr(frames, "read_memory", lambda: (16e9, 8e9))
-    with pytest.raises(BadInputError, match=r"3\.0 GB of rows need .* 8\.0 GB are available"):
+        file.write(b"unread\n" * 99_999)
+    monkeypatch.setattr(frames, "read_memory", lambda: (16e9, 0.1e9))
+    with pytest.raises(BadInputError, match=r"^100,000 trials need at least 0\.15 GB .* 0\.10 GB are available"):
         build_report(folder)
     assert not (folder / "report.html").exists()
+
+
+def test_neither_long_rows_nor_empty_ones_get_a_run_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    folder = write_run(tmp_path / "run", [make_trial(number, n=1000) for number in range(10)])
+    available = frames.count_stored_bytes(folder)
+    monkeypatch.setattr(frames, "read_memory", lambda: (16e9, available))
+    with (folder / "trials.csv").open("ab") as file:
+        file.write(b",,,\r\n" * 1000)
+    assert len(load_results(folder).trials) == 10
+
+
+def test_a_merge_that_cannot_fit_is_refused_before_it_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    folders = [str(write_run(tmp_path / name, [make_trial(0)])) for name in "ab"]
+    monkeypatch.setattr(frames, "read_memory", lambda: (16e9, 4000))
+    assert "2 trials need at least" in str(invoke("report", *folders, "-o", str(tmp_path / "both")).exception)
+    assert not (tmp_path / "both").exists()
 
 
 def read_scorecards(results) -> str:

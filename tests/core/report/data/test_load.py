@@ -251,17 +251,12 @@ def test_a_compact_frame_has_32_bits_where_no_count_changes(compact, types) -> N
     assert ("churn" in found.trials, [*found.trials["version"]]) == (not compact, ["", ""])
 
 
-def test_only_a_large_run_is_compacted_and_one_that_cannot_fit_is_refused(tmp_path, monkeypatch) -> None:
+def test_only_a_large_run_is_compacted(tmp_path, monkeypatch) -> None:
     folder = write_run(tmp_path / "run", [make_trial(0)])
     size = (folder / "trials.csv").stat().st_size + (folder / "kinds.csv").stat().st_size
     assert "churn" in frames.stream_frames(folder, True, compact=True).trials
     monkeypatch.setattr(frames, "MIN_COMPACT_BYTES", size)
-    monkeypatch.setattr(frames, "read_memory", lambda: (0, 5 * size))
     assert "churn" not in load_results(folder, compact=True).trials
-    monkeypatch.setattr(frames, "count_stored_bytes", lambda _: 30e9)
-    monkeypatch.setattr(frames, "read_memory", lambda: (0, 80e9))
-    with pytest.raises(BadInputError, match=r"^30\.0 GB of rows need about 150\.0 GB of memory, and 80\.0 GB are"):
-        load_results(folder)
 
 
 @pytest.mark.parametrize(("more", "outcome"), [("", "not tested"), ("+crash:f2,at=0s", "one leader")])
