@@ -4,6 +4,7 @@ import csv
 import html
 import json
 import re
+from collections import defaultdict
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -48,6 +49,19 @@ def get_cell(row: Trial | SystemTrial, column: str) -> Any:
     return float(value) if type(value) is int and column in TRIALS_TABLE.floats else value
 
 
+def number_seeds(rows: Sequence[Trial | SystemTrial]) -> Sequence[Trial | SystemTrial]:
+    """Give the trials of each cell the seeds 1, 2 and so on, unless a test has chosen any: a seed counts once."""
+    if any(row.seed != 1 for row in rows):
+        return rows
+    cells = defaultdict[object, dict[int, int]](dict)  # the seed of each trial, by its number
+    numbered = []
+    for row in rows:
+        seeds = cells[row.algorithm, row.parameters, row.n, row.fault]
+        seed = seeds.setdefault(row.trial, len(seeds) + 1)
+        numbered.append(msgspec.structs.replace(row, seed=seed) if isinstance(row, Trial) else row)
+    return numbered
+
+
 def write_run(folder: Path, rows: Sequence[Trial | SystemTrial], **manifest: Any) -> Path:
     """A run's folder, written with plain csv and json."""
     folder.mkdir(parents=True)
@@ -55,7 +69,7 @@ def write_run(folder: Path, rows: Sequence[Trial | SystemTrial], **manifest: Any
     with (folder / "trials.csv").open("w", newline="") as file:
         writer = csv.writer(file)
         writer.writerow(COLUMNS)
-        writer.writerows([get_cell(row, column) for column in COLUMNS] for row in rows)
+        writer.writerows([get_cell(row, column) for column in COLUMNS] for row in number_seeds(rows))
     with (folder / "kinds.csv").open("w", newline="") as file:
         writer = csv.writer(file)
         writer.writerow(("trial", "kind", "class", "count", "bytes"))

@@ -1,8 +1,6 @@
 """Write down a small run column by column, so that its aggregates can be worked out on paper."""
 
-from collections import Counter
 from collections.abc import Sequence
-from copy import copy
 from pathlib import Path
 from typing import Any
 
@@ -46,21 +44,10 @@ def system_trials(algorithm: str | list[str] = "etcd", count: int = 1, **columns
 
 
 def run_of(folder: Path, *groups: Sequence[Trial | SystemTrial], **manifest: Any) -> Results:
-    """Number the trials, store them, and load the run.
-
-    If no trial was given a seed, those of a cell get different ones, which pair with no other algorithm's.
-    """
+    """Number the trials, store them, and load the run."""
     rows = [row for group in groups for row in group]
-    lacks_seeds = all(row.seed == 1 for row in rows)
-    counts = Counter[object]()
-    variants = [*dict.fromkeys((row.algorithm, row.parameters) for row in rows)]
-    rows = [copy(row) for row in rows]  # a test may store them again
     for number, row in enumerate(rows):
         row.trial = number
-        if lacks_seeds:
-            cell = row.algorithm, row.parameters, row.n, row.fault
-            counts[cell] += 1
-            row.seed = 1_000_000 * variants.index(cell[:2]) + counts[cell]
     return read(folder, rows, **manifest)
 
 

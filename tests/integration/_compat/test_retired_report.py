@@ -80,7 +80,7 @@ def test_split_brain_in_a_minority_of_trials_shows_as_in_the_table(tmp_path, fau
 
 @pytest.mark.parametrize(
     ("bully_ms", "verdict"),
-    [((20.0, 21, 22, 23, 24), "confirmed"), ((6.0, 7, 8, 9, 10), "refuted"), ((20.0, 21), "not measured")],
+    [((20.0, 21, 22, 23, 24), "confirmed"), ((10.0, 9, 8, 7, 6), "refuted"), ((20.0, 21), "not measured")],
     ids=["slower", "tied", "too few trials"],
 )
 def test_a_textbook_claim_is_ranked_as_in_the_table(tmp_path, bully_ms, verdict):

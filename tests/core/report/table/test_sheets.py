@@ -17,8 +17,8 @@ from tests.helpers.written_runs import FAILED, run_of, trials
     ("groups", "bold"),
     [
         ({"ring": HIGH, "bully": LOW}, ["bully"]),
-        ({"bully": LOW, "ring": NEAR, "lamport": HIGH}, ["bully", "ring"]),
-        ({"bully": LOW, "ring": NEAR}, []),
+        ({"bully": LOW, "ring": NEAR[::-1], "lamport": HIGH}, ["bully", "ring"]),
+        ({"bully": LOW, "ring": NEAR[::-1]}, []),
         ({"bully": [1, 2, 99, 99, 99], "ring": [7] * 5, "lamport": [8] * 5}, ["ring"]),
         ({"bully": LOW, "ring": LOW, "paxos": HIGH}, ["bully", "ring"]),
         ({"bully": [7], "ring": [52]}, []),
