@@ -7,6 +7,7 @@ which repairs or explains it.
 
 import csv
 import os
+import warnings
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -18,7 +19,7 @@ import pandas as pd
 
 import bench.services as services
 from bench._support.host.info import read_memory
-from bench.errors import BadInputError, ElectionBenchError
+from bench.errors import BadInputError, ElectionBenchError, ElectionBenchWarning
 from bench.runs.storage.reader import KINDS_TABLE, read_trials_layout
 from bench.runs.storage.tolerant_csv_reader import (
     MAX_CELL_CHARS,
@@ -38,6 +39,7 @@ MAX_EXACT_FLOAT32 = 2**24
 # tests/perf/report_memory.py measures it
 MIN_TRIAL_BYTES = 1500
 MIN_MERGED_TRIAL_BYTES = 4000
+MAX_MEMORY_FACTOR = 5  # a run of many cells, such as one of the default profile, took 7,300
 # Column dtypes, without and with missing values
 _TYPES: dict[type, Any] = {int: "int64", float: "float64", bool: "bool", str: "str"}
 _TYPES_WITH_GAPS: dict[type, Any] = {int: "float64", float: "float64", bool: "boolean"}
@@ -82,15 +84,17 @@ def _count_stored_trials(folder: Path) -> int:
 
 
 def check_memory(folders: Iterable[Path], is_merge: bool = False) -> None:
-    """Raise BadInputError if these runs cannot fit into the available memory together."""
+    """Raise BadInputError if these runs cannot fit into memory together; warn if they may not."""
     trials = sum(map(_count_stored_trials, folders))
     needed = trials * (MIN_MERGED_TRIAL_BYTES if is_merge else MIN_TRIAL_BYTES)
     _, available = read_memory()
+    advice = f"{available / 1e9:,.2f} GB are available; use a larger machine, or fewer trials a run"
     if needed > available:
-        raise BadInputError(
-            f"{trials:,} trials need at least {needed / 1e9:,.2f} GB of memory, and "
-            f"{available / 1e9:,.2f} GB are available; use a larger machine, or fewer trials a run"
-        )
+        least = f"at least {needed / 1e9:,.2f} GB of memory"
+        raise BadInputError(f"{trials:,} trials need {least}, and {advice}")
+    if MAX_MEMORY_FACTOR * needed > available:
+        most = f"{MAX_MEMORY_FACTOR * needed / 1e9:,.2f} GB of memory"
+        warnings.warn(f"{trials:,} trials may need {most}, and {advice}", ElectionBenchWarning, 2)
 
 
 def stream_frames(folder: Path, finished: bool, compact: bool) -> Frames | None:

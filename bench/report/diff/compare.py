@@ -20,6 +20,7 @@ from typing import NamedTuple
 
 from bench._support.plural import pluralize
 from bench.errors import BadInputError
+from bench.report.data.frames import check_memory
 from bench.report.data.grouping import CellKey
 from bench.report.data.load import load_results
 from bench.report.data.measures import LATENCY
@@ -83,6 +84,7 @@ class Sampled(NamedTuple):
 
 def compare_runs(first: Path, second: Path) -> Comparison:
     """Compare two runs; raise BadInputError if one is not a whole run, or they share no cell."""
+    check_memory([first, second])
     return compare_results(load_results(first, complete=True), load_results(second, complete=True))
 
 

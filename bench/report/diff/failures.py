@@ -118,6 +118,7 @@ def _collect_votes(pair: CellPair, mark_failed: MarkFailed) -> Evidence:
         return Evidence(pool, cell.n, [], {cell: growth})
 
     def key_failures(trials: pd.DataFrame, column: str) -> ByTrial:
+        trials = trials.drop_duplicates("seed")  # merged runs may repeat one
         return dict(zip(key_trials(trials[column]), map(float, mark_failed(trials)), strict=True))
 
     old, new = key_failures(old_trials, "seed"), key_failures(new_trials, "seed")

@@ -170,6 +170,7 @@ def pair_samples(before: Results, after: Results, column: str) -> Iterator[CellS
     for key, old, new in pd.concat(tables, axis="columns", join="inner").itertuples():
         if (is_time or column == PAYLOAD.column) and not old.values.any() and not new.values.any():
             continue
+        old, new = old.drop_repeated_seeds(), new.drop_repeated_seeds()
         partners = _key_values(new, "seed")
         own = _key_values(old, "seed")
         pairs = {seed: (value, partners[seed]) for seed, value in own.items() if seed in partners}

@@ -7,10 +7,11 @@ import pandas as pd
 import pytest
 
 from bench import api
-from bench.errors import BadInputError
+from bench.errors import BadInputError, ElectionBenchWarning
 from bench.report.all_cells import tabulate_everything
 from bench.report.data import frames
 from bench.report.data.load import load_results
+from bench.report.diff.compare import compare_runs
 from bench.report.html_report import build_report
 from bench.report.plots.render import list_figures
 from bench.runs.storage.reader import read_kinds, read_rows
@@ -67,6 +68,15 @@ def test_neither_long_rows_nor_empty_ones_get_a_run_refused(tmp_path: Path, monk
     with (folder / "trials.csv").open("ab") as file:
         file.write(b",,,\r\n" * 1000)
     assert len(load_results(folder).trials) == 10
+
+
+def test_a_run_that_may_not_fit_is_read_with_a_warning(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    folder = write_run(tmp_path / "run", [make_trial(number) for number in range(10)])
+    monkeypatch.setattr(frames, "read_memory", lambda: (16e9, 20 * frames.MIN_TRIAL_BYTES))
+    with pytest.warns(ElectionBenchWarning, match="^10 trials may need"):
+        assert len(load_results(folder).trials) == 10
+    with pytest.raises(BadInputError, match=r"^30 trials need at least"):
+        compare_runs(folder, write_run(tmp_path / "other", [make_trial(number) for number in range(20)]))
 
 
 def test_a_merge_that_cannot_fit_is_refused_before_it_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

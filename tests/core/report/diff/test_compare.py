@@ -113,6 +113,13 @@ def test_one_unlucky_seed_has_one_vote_however_many_faults_share_it(tmp_path) ->
     assert judge_failures(tmp_path, [False] * 36, [True, False, False] * 12, **cells) == {("same", 0)}
 
 
+def test_a_seed_that_merged_runs_repeat_counts_once(tmp_path) -> None:
+    cells = {"n": [3] * 12 + [4] * 12, "seed": [1, 2] * 12}
+    assert judge_failures(tmp_path, [False] * 24, [True, False] * 12, **cells) == {("same", 0)}
+    sides = [{"messages": [count, count + 5] * 10, "seed": [1, 2] * 10} for count in (100, 101)]
+    assert judge_comparison(compare_results(*two_runs(tmp_path / "counts", {"mine": sides}))).outcome != "FAIL"
+
+
 def test_each_shape_of_a_cut_has_a_vote_although_all_share_their_seed(tmp_path) -> None:
     links = [f"f{one}-f{other}" for one in range(1, 7) for other in range(one + 1, 7)]
     cells = {"fault": [f"cut:{it},for=5s" for it in links], "cut_shape": links, "seed": 1}
