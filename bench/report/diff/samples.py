@@ -120,6 +120,8 @@ def find_one_sided(before: Results, after: Results, shared: set[CellKey]) -> set
 def _is_measured(column: str, *runs: Results) -> bool:
     if column == MESSAGES.column:  # none at all are a count, too
         return bool(runs[0].trials[column].notna().any())
+    if column == VIRTUAL_CPU.column and len({run.metadata.machine.cpu for run in runs}) > 1:
+        return False  # another processor alone can double it
     return any((COMPARED[column].evaluate(run.trials) > 0).any() for run in runs)
 
 

@@ -140,6 +140,13 @@ def test_the_virtual_clock_names_a_doubled_cpu_time_and_passes(tmp_path, clock, 
     assert not comparison.fails
 
 
+def test_the_cpu_time_of_another_processor_is_not_blamed_on_the_algorithm(tmp_path) -> None:
+    sides = [{"cpu_s": times(factor), "option_clock": "virtual"} for factor in (1, 2)]
+    before, after = two_runs(tmp_path, {"mine": sides})
+    elsewhere = replace(after, manifest={"machine": {"cpu": "a slower one"}})
+    assert describe_algorithms(compare_results(before, elsewhere)) == []
+
+
 # -- what cannot be compared -----------------------------------------------------------------------------------------
 
 
