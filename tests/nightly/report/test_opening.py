@@ -4,6 +4,7 @@ import re
 from itertools import product
 
 import election_bench as eb
+import pandas as pd
 import pytest
 
 from bench.report.all_cells import list_lines
@@ -44,12 +45,13 @@ def dots(axes):
 
 def test_a_run_opens_with_the_plots_that_its_trials_allow(results):
     by_size, of_faults = ["messages_by_n", "latency_by_n"], ["failure_patterns"]
-    assert list_open(results) == ["patterns_by_n", *of_faults]
+    causes = ["critical_paths", "messages_by_kind"]
+    assert list_open(results) == ["patterns_by_n", *causes, *of_faults]
     assert {"downtime_by_trial", "leaders_by_time"} <= folded(results)
     trials = results.trials
-    assert list_open(results.select(trials["fault_spec"] == "none")) == by_size
+    assert list_open(results.select(trials["fault_spec"] == "none")) == [*by_size, *causes]
     one_crash = results.select((trials["fault_spec"] == "leader-crash") & (trials["n"] == 3))
-    assert list_open(one_crash) == [*by_size, "downtime_by_trial", *of_faults]
+    assert list_open(one_crash) == [*by_size, "downtime_by_trial", *causes, *of_faults]
 
 
 def test_each_trial_of_a_crash_and_of_a_partition_is_a_dot(results):
@@ -67,8 +69,10 @@ def test_the_dots_of_many_trials_keep_the_extremes(tmp_path):
 
 
 def test_a_timeline_agrees_with_the_rows_of_its_trials(results):
-    crash, partition = eb.draw(results, "leaders_by_time").axes
-    rows = median_trials(results).trials.set_index(["fault_spec", "algorithm"])
+    # A plain crash gets a timeline only if no other fault ran
+    parts = [results.select(results.trials["fault_spec"] == fault) for fault in ("leader-crash", ISOLATED)]
+    (crash,), (partition,) = (eb.draw(part, "leaders_by_time").axes for part in parts)
+    rows = pd.concat(median_trials(part).trials for part in parts).set_index(["fault_spec", "algorithm"])
 
     def seconds(axes, row, outcome):
         bars = [bar for bar in axes.patches if round(bar.get_center()[1]) == row and bar.get_url().startswith(outcome)]
@@ -77,7 +81,7 @@ def test_a_timeline_agrees_with_the_rows_of_its_trials(results):
     for row, (name, two_leaders) in enumerate([("bully", "split brain"), ("raft", "stale leader")]):
         assert 0 < rows.loc[("leader-crash", name), "leaderless_s"] == seconds(crash, row, "no leader")
         assert 0 < rows.loc[(ISOLATED, name), "overlap_s"] == seconds(partition, row, two_leaders)
-    assert "nodes 3 and 2" in [text.get_text() for text in partition.texts]
+    assert "nodes 5 and 4" in [text.get_text() for text in partition.texts]
 
 
 def test_a_timeline_ends_where_its_log_was_cut_short(results):
