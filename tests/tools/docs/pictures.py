@@ -45,8 +45,8 @@ def take_report(browser: Any) -> None:
     with TemporaryDirectory() as folder:
         run = shutil.copytree(ROOT / "results" / "reference", Path(folder, "results", "reference"))
         page = open_page(browser, build_report(run).as_uri(), 900)
-    card = page.locator("#patterns").bounding_box()
-    clip = {"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"] + 30}
+    card = page.locator("#failure_patterns").bounding_box()
+    clip = {"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"] + 15}
     save(page.screenshot(clip=clip, full_page=True), "report.png")
 
 
