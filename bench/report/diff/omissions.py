@@ -16,6 +16,7 @@ from bench.report.diff.comparison import (
     RATE,
     RATES,
     TIME_COLUMNS,
+    VIRTUAL_CPU,
     ComparedValue,
     Difference,
 )
@@ -237,7 +238,8 @@ def find_untimed(results: Results, changes: list[ComparedValue]) -> set[CellKey]
     """Return the cells that have a time above 0 which is not decided among the `changes`."""
     changes = [change for change in changes if change.verdict is not Difference.UNCLEAR]
     cells = set[CellKey]()
-    for column in TIME_COLUMNS:
+    # The CPU time may be left out whatever the number of trials
+    for column in set(TIME_COLUMNS) - {VIRTUAL_CPU.column}:
         timed = find_cells(results.trials[COMPARED[column].evaluate(results.trials) > 0])
         # The downtime replaces the failover time, which a run lacks if its leader stayed
         standing_in = {column, DOWNTIME.column} if column == FAILOVER.column else {column}

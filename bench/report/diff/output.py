@@ -36,10 +36,7 @@ from bench.report.diff.significance import ALPHA
 from bench.report.plots.drawing.style import algorithm_style
 from bench.runs.storage.rerun_commands import format_replay
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
-from bench.trial.format_names_and_units import (
-    format_count,
-    format_ms,
-)
+from bench.trial.format_names_and_units import format_count, format_ms
 
 CHANGE_HEADINGS = (
     "algorithm",

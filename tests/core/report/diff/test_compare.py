@@ -144,7 +144,9 @@ def test_the_cpu_time_of_another_processor_is_not_blamed_on_the_algorithm(tmp_pa
     sides = [{"cpu_s": times(factor), "option_clock": "virtual"} for factor in (1, 2)]
     before, after = two_runs(tmp_path, {"mine": sides})
     elsewhere = replace(after, manifest={"machine": {"cpu": "a slower one"}})
-    assert describe_algorithms(compare_results(before, elsewhere)) == []
+    comparison = compare_results(before, elsewhere)
+    assert describe_algorithms(comparison) == []
+    assert comparison.untimed == 0, "more trials would not help"
 
 
 # -- what cannot be compared -----------------------------------------------------------------------------------------
