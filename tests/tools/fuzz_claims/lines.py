@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable, Iterable
 from math import comb
-from statistics import median
+from statistics import fmean, median
 from typing import NamedTuple
 
 from bench.report.data.grouping import needs_quorum
@@ -94,6 +94,14 @@ def is_median(*columns: str, scale: float = 1e3) -> Check:
         return stands_for(text, value)
 
     return check
+
+
+def is_mean_count(text: str, rows: list[Row]) -> bool:
+    """Whether this is the mean of the messages, over the trials that elected a leader."""
+    sent = list_values(keep_elected(rows), "messages")
+    if not any(sent) or text == FAILS:
+        return is_median("messages", scale=1)(text, rows)
+    return stands_for(text, fmean(sent))
 
 
 def list_overlaps(rows: list[Row]) -> list[float]:
@@ -208,7 +216,7 @@ def is_with_range(text: str, rows: list[Row]) -> bool:
 
 CHECKS: dict[str, Check] = {
     "Elected": is_share,
-    "Messages": is_median("messages", scale=1),
+    "Messages": is_mean_count,
     "Latency, ms": is_median(*LATENCY),
     "Latency, interval": lambda text, rows: any(map(is_real, rows)) or is_interval(text, rows),
     "Failover, ms": lambda text, rows: text == "—" or is_median("failover_time_s")(text, rows),

@@ -82,7 +82,7 @@ MUTANTS = (
     ),
     Mutant(BULLY, "an election is started at every message", "if self.started:\n            return", "pass"),
     Mutant(BULLY, "answers are not noted", "self.answered = True", "self.answered = False", "claims"),
-    Mutant(BULLY, "a node that was answered wins", "and not self.answered:", "and self.answered:", "lone"),
+    Mutant(BULLY, "a node that was answered wins", "and not self.answered:", "and self.answered:", "agreement"),
     Mutant(
         BULLY,
         "a stronger leader is opposed",
