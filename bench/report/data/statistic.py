@@ -37,6 +37,14 @@ class Sample(NamedTuple):
         """Return another column of its trials."""
         return self.columns(column)[self.rows]
 
+    @property
+    def clock_error(self) -> float:
+        """Return the error (s) of a time across hosts, which more trials do not reduce."""
+        if not self.is_correlated:
+            return 0.0
+        errors = self.read("clock_error_s").astype(float)
+        return float(median(errors[~np.isnan(errors)].tolist() or [0.0]))
+
     def drop_repeated_seeds(self) -> "Sample":
         """Return it with only the first trial of each seed, as far as a seed decides the values.
 
@@ -119,9 +127,7 @@ class Statistic(NamedTuple):
         else:
             value, low, high = _estimate_percentile(sample, self.percent / 100)
         if sample.is_correlated and not math.isnan(low):
-            # Across hosts, the clocks have an error that more trials do not reduce
-            errors = sample.read("clock_error_s").astype(float)
-            error = median(errors[~np.isnan(errors)].tolist() or [0.0])
+            error = sample.clock_error
             # The statistic of all trials need not be that of the rounds
             low, high = min(low, value) - error, max(high, value) + error
         if low < 0 <= sample.values.min():

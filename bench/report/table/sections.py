@@ -155,7 +155,7 @@ def _is_larger(cell: Cell, other: Cell) -> bool:
     if not (cell.sample and other.sample):
         return False
     low, _ = median_interval(cell.sample.subtract(other.sample).select_independent())
-    return low > ROUNDING * cell.value
+    return low > ROUNDING * cell.value + cell.sample.clock_error + other.sample.clock_error
 
 
 @once
