@@ -178,8 +178,11 @@ class Cluster:
         command = start.replace("ADDRESS", format_argument(self.address))
         return f"start workers with this (add --host, or they listen on every interface): {command}"
 
-    def check_scheduler(self) -> None:
-        """Raise HarnessError if the connection to the scheduler is lost."""
+    def check_scheduler(self, timeout: float = 0) -> None:
+        """Raise HarnessError if the connection to the scheduler is lost within `timeout` (s)."""
+        deadline = time.monotonic() + timeout
+        while self.client.status == "running" and time.monotonic() < deadline:
+            time.sleep(0.01)
         if self.client.status != "running":
             raise HarnessError("the Dask scheduler is gone") from None
 

@@ -65,8 +65,9 @@ class HostsEngine(ProcessesEngine):
             try:
                 yield HostsEngineSession(self, grids, manifest, cluster, agents)
             except HarnessError:
-                # Workers end with their scheduler, so a lost host may only be a symptom
-                cluster.check_scheduler()
+                # Workers end with their scheduler, so a lost host may only be a symptom. The
+                # client notices that in a thread of its own, and perhaps after the workers do
+                cluster.check_scheduler(timeout=1)
                 raise
 
     def play(self, scenario: Scenario) -> tuple[Execution, Iterable[Event]]:

@@ -5,13 +5,14 @@ import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
-from unittest.mock import patch
+from unittest.mock import Mock, PropertyMock, patch
 
 import psutil
 import pytest
 from msgspec.structs import replace
 
 from bench.engines.base.run_on_dask import Cluster
+from bench.errors import HarnessError
 from bench.runs.storage.reader import read_events, read_rows, stored_events
 from bench.trial.critical_path import find_critical_path
 from bench.trial.execution_record import StopReason
@@ -263,3 +264,11 @@ def test_the_median_trials_have_critical_paths(cluster, tmp_path):
         assert path.seconds == pytest.approx(get_explained_seconds(stored[log.trial], path), rel=0.05)
     # Hosts cannot repeat a trial, so one with stored events stands in for the median
     assert "Critical path" in bench("trace", str(tmp_path / "run"), "-a", "raft", "-n", "3", "-f", "none").stdout
+
+
+def test_a_lost_scheduler_is_named_although_the_client_notices_it_late():
+    cluster = Cluster.__new__(Cluster)
+    cluster.client = Mock()
+    type(cluster.client).status = PropertyMock(side_effect=["running"] * 3 + ["connecting"] * 2)
+    with pytest.raises(HarnessError, match="the Dask scheduler is gone"):
+        cluster.check_scheduler(timeout=60)
