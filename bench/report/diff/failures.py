@@ -12,7 +12,7 @@ from bench.report.data.results import Results
 from bench.report.diff.comparison import ComparedValue, Difference, OutcomeChange
 from bench.report.diff.evidence import ByTrial, Evidence, key_trials, weigh_evidence
 from bench.report.diff.paired_cells import CellPair, pair_cells
-from bench.report.diff.significance import ALPHA, fisher_test, holm_correction
+from bench.report.diff.significance import ALPHA, Significance, fisher_test, holm_correction
 from bench.report.table.outcomes import Ending, list_endings
 
 # Split brain and failed elections share the level; `two leaders` is a part of the former
@@ -33,7 +33,7 @@ def compare_safety(
     for what, mark_failed in FAILURES.items():
         found = [_count_failed(pair, what, mark_failed) for pair in pairs]
         if what != BROKEN:
-            alone = _discount_noise(found)
+            alone = _discount_noise(found, [_test_cell(pair, mark_failed) for pair in pairs])
             pooled = _confirm_by_pools(found, pairs, unpooled)
             # What a cell shows alone needs no pool
             found = [it if _is_decided(it) else pooled.get(it.cell, it) for it in alone]
@@ -67,12 +67,23 @@ def _count_failed(pair: CellPair, what: str, mark_failed: MarkFailed) -> Compare
     return ComparedValue(cell, what, old, new, verdict, trials=sizes, seen_in=seen_in)
 
 
-def _discount_noise(changes: list[ComparedValue]) -> list[ComparedValue]:
-    """Mark changes in failure rates as insignificant where Fisher's exact test allows noise."""
-    tests = []
-    for change in changes:
-        old_size, new_size = change.trials
-        tests.append(fisher_test(int(change.before), old_size, int(change.after), new_size))
+def _keep_independent(trials: pd.DataFrame) -> pd.DataFrame:
+    """Keep the first trial of each seed, which merged runs may repeat.
+
+    No seed decides what a real system does, so all of its trials stay.
+    """
+    return trials[trials["real"] | ~trials["seed"].duplicated()]
+
+
+def _test_cell(pair: CellPair, mark_failed: MarkFailed) -> Significance:
+    """Run Fisher's exact test on the failed trials of one cell."""
+    _, *sides = pair
+    old, new = (mark_failed(_keep_independent(trials)) for trials in sides)
+    return fisher_test(int(old.sum()), len(old), int(new.sum()), len(new))
+
+
+def _discount_noise(changes: list[ComparedValue], tests: list[Significance]) -> list[ComparedValue]:
+    """Mark changes in failure rates as insignificant where their tests allow noise."""
     corrected = holm_correction(tests, TESTED_FAILURES)
     judged = []
     for change, p in zip(changes, corrected, strict=True):
@@ -118,7 +129,7 @@ def _collect_votes(pair: CellPair, mark_failed: MarkFailed) -> Evidence:
         return Evidence(pool, cell.n, [], {cell: growth})
 
     def key_failures(trials: pd.DataFrame, column: str) -> ByTrial:
-        trials = trials.drop_duplicates("seed")  # merged runs may repeat one
+        trials = _keep_independent(trials)
         return dict(zip(key_trials(trials[column]), map(float, mark_failed(trials)), strict=True))
 
     old, new = key_failures(old_trials, "seed"), key_failures(new_trials, "seed")

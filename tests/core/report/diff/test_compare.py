@@ -120,6 +120,12 @@ def test_a_seed_that_merged_runs_repeat_counts_once(tmp_path) -> None:
     assert judge_comparison(compare_results(*two_runs(tmp_path / "counts", {"mine": sides}))).outcome != "FAIL"
 
 
+def test_copies_of_one_unlucky_seed_do_not_make_a_single_cell_worse(tmp_path) -> None:
+    never, often = [False] * 40, [True, False] * 20
+    assert judge_failures(tmp_path / "copies", never, often, seed=[1, 2] * 20) == {("same", 0)}
+    assert judge_failures(tmp_path / "distinct", never, often, seed=[*range(40)]) == {("worse", 0)}
+
+
 def test_each_shape_of_a_cut_has_a_vote_although_all_share_their_seed(tmp_path) -> None:
     links = [f"f{one}-f{other}" for one in range(1, 7) for other in range(one + 1, 7)]
     cells = {"fault": [f"cut:{it},for=5s" for it in links], "cut_shape": links, "seed": 1}
