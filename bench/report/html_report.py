@@ -1,11 +1,13 @@
 """Build the HTML report of a run, with its figures, from stored rows alone."""
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command, format_invocation
+from bench.errors import BadInputError
 from bench.report.all_cells import tabulate_everything
 from bench.report.data.load import load_results
 from bench.report.data.points import list_points, name_point
@@ -133,9 +135,12 @@ def _view_open_part(results: Results) -> dict[str, Any]:
     }
 
 
-def _view_comparison(older: Results, newer: Results) -> dict[str, Any]:
+def _view_comparison(older: Results, newer: Results, is_whole: bool) -> dict[str, Any]:
     """Return the verdict of `compare`, and its line for each algorithm that changed."""
     comparison = compare_results(older, newer)
+    if not is_whole:  # the lost rows may be those that show a regression
+        gap = f"{older.folder.name} has rows that are missing or cannot be read"
+        comparison = replace(comparison, gaps=[gap, *comparison.gaps])
     return {"verdict": judge_comparison(comparison), "lines": describe_algorithms(comparison)}
 
 
@@ -202,12 +207,12 @@ def build_report(
     # A report of a partly readable run must not replace a complete one
     # Compact times have fewer digits, and could give another verdict than `compare` does
     newer = _load(run, complete=True, compact=against is None)
-    older = None if against is None else _load(against)
+    older, is_whole = (None, True) if against is None else _load_older(against)
     results = newer if older is None else overlay_runs(newer, older)
     folder = results.folder
     with draw_in_background(results, every) as wait:
         context = _make_context(results, advice)
-        context["comparison"] = older and _view_comparison(older, newer)
+        context["comparison"] = older and _view_comparison(older, newer, is_whole)
         write_summary(results)
         context["figures"] = group_by_place(wait())
     if every:
@@ -224,6 +229,14 @@ def _load(run: Path | Results, complete: bool = False, compact: bool = False) ->
     if isinstance(run, Path):
         return load_results(run.resolve(), complete=complete, compact=compact)
     return run
+
+
+def _load_older(run: Path | Results) -> tuple[Results, bool]:
+    """Read what is left of the run to compare with, and return whether that is all of it."""
+    try:
+        return _load(run, complete=True), True
+    except BadInputError:
+        return _load(run), False
 
 
 def _write_race(folder: Path, matrices: list[Matrix]) -> None:

@@ -5,6 +5,7 @@ second. The runs have different seeds, so their counts can only be compared as s
 """
 
 import re
+import shutil
 from unittest.mock import patch
 
 import pytest
@@ -61,3 +62,13 @@ def test_a_report_against_the_other_run_shows_the_older_value(runs):
         page = build_report(overlay_runs(newer, older)).read_text()
         changes = re.findall(r">\s*([\d,]+)(?:</strong>)?\s*<br>\s*<small>was ([\d,]+)</small>", page)
         assert expected in changes
+
+
+@pytest.mark.usefixtures("no_figures")
+def test_a_report_does_not_pass_against_a_run_that_has_lost_the_regressed_trials(runs, tmp_path):
+    before, after = runs
+    damaged = shutil.copytree(before.folder, tmp_path / "damaged")
+    rows = (damaged / "trials.csv").read_text().splitlines(keepends=True)
+    (damaged / "trials.csv").write_text("".join(row for row in rows if "Caller" not in row))
+    page = build_report(after.folder, against=damaged).read_text()
+    assert "<strong>INCONCLUSIVE:</strong> damaged has rows that are missing or cannot be read" in page
