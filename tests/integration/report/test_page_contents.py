@@ -152,13 +152,10 @@ def test_an_engine_that_nobody_listed_has_a_page(tmp_path: Path) -> None:
 def test_the_backend_of_a_notebook_does_not_matter(tmp_path: Path) -> None:
     folder = write_run(tmp_path / "r", [make_trial(0, verdict="no_leader")])  # matplotlib fails on import, if at all
     command = [sys.executable, "-m", "bench", "report", str(folder)]
-    subprocess.run(
-        command,
-        cwd=ROOT,
-        env=os.environ | {"MPLBACKEND": "inline"},  # which only notebooks have
-        check=True,
-        capture_output=True,
-    )
+    notebook = os.environ | {"MPLBACKEND": "inline"}  # a backend that only notebooks have
+    done = subprocess.run(command, cwd=ROOT, env=notebook, check=False, capture_output=True, text=True)
+    assert (done.returncode, done.stderr) == (0, "")
+    assert (folder / "report.html").is_file()
 
 
 @pytest.mark.nightly
