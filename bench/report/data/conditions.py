@@ -63,6 +63,7 @@ class Conditions:
     options: Options = field(default=(), compare=False)  # the values behind its `conditions`
     detector: str = field(default="", compare=False)  # as `--detector` gave it
     clock: str = field(default="", compare=False)  # if it stands beside conditions on the other
+    is_shape: bool = field(default=False, compare=False)  # whether it is one of `cut:every`
 
     def __post_init__(self) -> None:
         fault = self.delayed_fault or self.fault
@@ -257,6 +258,7 @@ def _make_conditions(
         failovers=(int(own["leader_faults"].min()), int(own["leader_faults"].max())),
         options=key.options,
         detector=own["option_detector"].iloc[0],
+        is_shape=key.is_shape,
     )
 
 

@@ -10,7 +10,6 @@ from math import isfinite, isnan, nan
 
 from bench._support.plural import pluralize
 from bench.report.data.classification import BROKEN, FAILURES
-from bench.report.data.conditions import SHUFFLED
 from bench.report.data.grouping import CellKey
 from bench.report.data.measures import (
     DETECTION,
@@ -176,7 +175,7 @@ def _describe_cells(comparison: Comparison, cells: Sequence[CellKey]) -> str:
     sizes = f"n = {least}" if least == most else f"n = {least} to {most}"
     faults = dict[str, None]()
     for cell in cells:
-        is_shape = SHUFFLED in comparison.elections[cell.fault].conditions
+        is_shape = comparison.elections[cell.fault].is_shape
         faults["cut:every" if is_shape else name_fault(comparison, cell)] = None
     if len(faults) > MAX_FAULTS:
         return f"{sizes}: {len(faults)} failure patterns"

@@ -90,7 +90,6 @@ def compare_runs(first: Path, second: Path) -> Comparison:
 
 def compare_results(before: Results, after: Results) -> Comparison:
     """Compare two runs that were read; raise BadInputError if they share no cell."""
-    names = (before.folder.name, after.folder.name)
     gaps = [*find_interrupted(before), *find_interrupted(after), *find_copy(before, after)]
     aliases = pair_algorithms(after, before)
     notes = note_renames(aliases)
@@ -104,9 +103,8 @@ def compare_results(before: Results, after: Results) -> Comparison:
     if not shared:
         raise BadInputError(explain_no_common_cell(before, after))
 
-    for name, cells in zip(names, (cells_before, cells_after), strict=True):
-        if alone := len(cells - shared):
-            notes.append(f"{pluralize(alone, 'cell')} in {name} only")
+    notes += _note_unshared(before, cells_before - shared)
+    notes += _note_unshared(after, cells_after - shared)
     notes += note_conditions(before, after, aliases)
 
     affected = shared & find_affected(before, after)
@@ -124,8 +122,7 @@ def compare_results(before: Results, after: Results) -> Comparison:
     other_parameters = describe_other_parameters(cells_before, cells_after)
     gaps += describe_left_out(before, after, other_parameters)
     if missing := len(cells_before - shared):
-        newly = [it for it in after.metadata.skipped if it not in before.metadata.skipped]
-        gaps += [f"{names[1]} skipped trials: {reason}" for reason in newly]
+        gaps += _describe_newly_skipped(before, after)
     unpaired = len(find_unpaired(before, after))
     edited = list_edited(before, after, aliases)
     unaffected = [it for it in changes if it.cell not in affected]
@@ -146,7 +143,8 @@ def compare_results(before: Results, after: Results) -> Comparison:
 
     noisy = list(filter(_is_noisy_rise, unaffected))
     return Comparison(
-        *names,
+        before.folder.name,
+        after.folder.name,
         changes=[_excuse(it, edited) if it.cell in affected else it for it in changes],
         notes=notes,
         gaps=gaps,
@@ -165,6 +163,17 @@ def compare_results(before: Results, after: Results) -> Comparison:
         one_sided=find_one_sided(before, after, shared),
         outcomes=list(compare_outcomes(before, after)),
     )
+
+
+def _note_unshared(run: Results, cells: set[CellKey]) -> list[str]:
+    """Return a note on the cells that only this run has, if there are any."""
+    return [f"{pluralize(len(cells), 'cell')} in {run.folder.name} only"] if cells else []
+
+
+def _describe_newly_skipped(before: Results, after: Results) -> list[str]:
+    """Say why the second run has skipped trials that the first did not skip."""
+    reasons = [it for it in after.metadata.skipped if it not in before.metadata.skipped]
+    return [f"{after.folder.name} skipped trials: {reason}" for reason in reasons]
 
 
 def _compare_samples(

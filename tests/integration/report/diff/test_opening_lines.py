@@ -67,3 +67,14 @@ def test_the_page_opens_with_the_verdict_and_the_lines_of_compare(runs: Path) ->
     page = build_report(runs / "chatty", runs / "before").read_text()
     body = html.unescape(re.sub("<[^>]+>", "", page.partition("</header>")[2]))
     assert " ".join(body.split()).startswith(f"{verdict} {first}")
+
+
+def test_the_line_names_all_shapes_of_a_cut_as_one_fault(tmp_path: Path) -> None:
+    grid = GRID | {"nodes": 3, "faults": "cut:every", "trials": 8}
+    for name, extra in (("before", 0), ("chatty", 1)):
+        program = tmp_path / f"{name}_code" / "edited.py"
+        program.parent.mkdir()
+        program.write_text(PROGRAM.format(timeout=2, extra=extra))
+        api.run(algorithms=str(program), out=tmp_path / name, **grid)
+    (line,) = describe_algorithms(compare_runs(tmp_path / "before", tmp_path / "chatty"))
+    assert "(n = 3: cut:every)" in line
