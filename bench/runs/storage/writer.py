@@ -160,7 +160,7 @@ class Run:
         if (folder / "manifest.json").exists():
             raise BadInputError(
                 f"--out: {str(folder)!r} holds a run already; "
-                "add --resume to finish it, or choose another"
+                "choose another directory, or finish that run with run --resume"
             )
         if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
             raise BadInputError(

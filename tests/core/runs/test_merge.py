@@ -41,6 +41,11 @@ def test_a_joined_run_has_all_trials_and_can_run_them_again(parts: list[Path], t
     assert len(api.read(*parts).trials) == 12
 
 
+def test_a_merge_into_a_run_advises_no_option_that_report_lacks(parts: list[Path]) -> None:
+    with pytest.raises(BadInputError, match=r"holds a run already; choose another directory, .* run --resume$"):
+        store_joined(parts, str(parts[0]), "")
+
+
 def test_what_does_not_belong_together_is_refused(parts: list[Path], tmp_path: Path) -> None:
     copy = shutil.copytree(parts[0], tmp_path / "copy")
     manifest = (copy / "manifest.json").read_text()
