@@ -6,7 +6,7 @@ to +25% in total, in 6 of 9 cells (n = 3 to 8: first election and leader-crash)`
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from math import isfinite, isnan, nan
+from math import isclose, isfinite, isnan, nan
 
 from bench._support.plural import pluralize
 from bench.report.data.classification import BROKEN, FAILURES
@@ -24,9 +24,9 @@ from bench.report.diff.comparison import (
     PAYLOAD,
     RATES,
     SEVERITY,
+    SIDE_TIMES,
     TIME_COLUMNS,
     UNGATED,
-    VIRTUAL_CPU,
     ComparedValue,
     Comparison,
     Difference,
@@ -45,10 +45,11 @@ TOPICS = (
     (BY_TYPE, MESSAGES.column, PAYLOAD.column),
     RATES,
     (LATENCY.column, DOWNTIME.column, *(it for it in UNGATED if it not in DETAILS)),
-    (VIRTUAL_CPU.column,),
+    *((column,) for column in SIDE_TIMES),
     DETAILS,
 )
 MAX_FAULTS = 3  # that a clause names
+RATIO_TOLERANCE = 1e-6  # the ratio of two samples is found by bisection
 
 
 def describe_algorithms(comparison: Comparison) -> list[str]:
@@ -128,6 +129,7 @@ def _describe_group(
     size = _format_range([_compute_ratio(change, values) for change in group])
     if size and any(change.pairs[1] or change.kind for change in group):
         size += " in total"
+    size = size or _format_single_time(group)
     clause = f"{_name_group(group)}, {size}, {where}" if size else f"{_name_group(group)} {where}"
     cause = _describe_cause(comparison, group)
     return f"{clause}: {cause}" if cause else clause
@@ -205,8 +207,25 @@ def _format_range(ratios: Sequence[float]) -> str:
     """Format some ratios, as in `+2% to +25%`; an empty string if that would leave one out."""
     if any(map(isnan, ratios)):
         return ""
+    # A few trials can differ without moving the median of their cell
+    moved = [ratio for ratio in ratios if not isclose(ratio, 1, rel_tol=RATIO_TOLERANCE)]
+    if not moved:
+        return ""
+    if len(moved) < len(ratios):
+        furthest = max(moved, key=lambda ratio: abs(ratio - 1))
+        return f"up to {_format_change(furthest)}"
     ends = map(_format_change, (min(ratios), max(ratios)))
     return " to ".join(dict.fromkeys(ends))
+
+
+def _format_single_time(group: Sequence[ComparedValue]) -> str:
+    """Format a time that has no ratio, as in `0 → 1,620 ms`; an empty string for other groups."""
+    change, *others = group
+    if others or change.what not in TIME_COLUMNS or not isfinite(change.before + change.after):
+        return ""
+    if change.before == change.after:
+        return ""
+    return f"{format_ms(change.before)} → {format_ms(change.after)} ms"
 
 
 def _format_change(ratio: float) -> str:

@@ -5,6 +5,7 @@ from enum import StrEnum, auto
 from pathlib import Path
 from typing import NamedTuple
 
+from bench.report.data.classification import Outcome, mark_outcome
 from bench.report.data.conditions import NamedConditions
 from bench.report.data.grouping import CellKey, mark_virtual
 from bench.report.data.measures import (
@@ -34,12 +35,23 @@ VIRTUAL_CPU = Measure(
     note="Of a node, in a trial on the virtual clock.",
     compute=lambda trials: CPU_TIME.evaluate(trials).where(mark_virtual(trials)),
 )
+# Split brain is counted as a failure, and lasts as long as its fault
+STALE_LEADER = Measure(
+    name="Time with a stale leader",
+    column="stale_leader_s",
+    unit="ms",
+    note="In which an old leader without a quorum leads beside its successor.",
+    compute=lambda trials: trials["overlap_s"].mask(mark_outcome(trials, Outcome.SPLIT_BRAIN)),
+)
+# Only some runs have these, and each is tested apart from the times of the election
+_SIDE_TIMES = (STALE_LEADER, VIRTUAL_CPU)
+SIDE_TIMES = tuple(measure.column for measure in _SIDE_TIMES)
 IDLE_RATES = (IDLE_MESSAGES, IDLE_BYTES)
 _TRAFFIC = (MESSAGES, PAYLOAD, *IDLE_RATES, HEARTBEATS, HEARTBEAT_BYTES)
-COMPARED = {it.column: it for it in (*_TRAFFIC, *MEASURES, *SYSTEM_MEASURES, VIRTUAL_CPU)}
+COMPARED = {it.column: it for it in (*_TRAFFIC, *MEASURES, *SYSTEM_MEASURES, *_SIDE_TIMES)}
 # More of these fails a comparison; other measures are only reported
 GATED = tuple(measure.column for measure in _TRAFFIC)
-UNGATED = tuple(it for it in COMPARED if it not in (*GATED, VIRTUAL_CPU.column))
+UNGATED = tuple(it for it in COMPARED if it not in (*GATED, *SIDE_TIMES))
 RATES = tuple(measure.column for measure in (*IDLE_RATES, HEARTBEATS, HEARTBEAT_BYTES))
 # A reader is spared a change in bytes if their messages have the same verdict
 EXPLAINED_BY = {

@@ -24,15 +24,17 @@ def compare_safety(
 ) -> list[ComparedValue]:
     """Compare the fractions of failed trials, for each kind of failure in `FAILURES`.
 
-    A violated property is never noise, so any larger fraction is a regression. Outside the
-    algorithm's model, the other failures are tested in each cell, and in all cells of an algorithm
-    together. Cells of `unpooled` are only tested alone.
+    More violations of a property never pass. Outside the algorithm's model, the other failures are
+    tested in each cell, and in all cells of an algorithm together. Cells of `unpooled` are only
+    tested alone.
     """
     pairs = list(pair_cells(before.valid, after.valid))
     changes: list[ComparedValue] = []
     for what, mark_failed in FAILURES.items():
         found = [_count_failed(pair, what, mark_failed) for pair in pairs]
-        if what != BROKEN:
+        if what == BROKEN:
+            found = _allow_for_other_seeds(found, pairs)
+        else:
             alone = _discount_noise(found, [_test_cell(pair, mark_failed) for pair in pairs])
             pooled = _confirm_by_pools(found, pairs, unpooled)
             # What a cell shows alone needs no pool
@@ -91,6 +93,32 @@ def _discount_noise(changes: list[ComparedValue], tests: list[Significance]) -> 
             _, size = change.trials
             all_fail = not change.before and change.after == size
             change = replace(change, verdict=Difference.UNCLEAR if all_fail else Difference.SAME)
+        judged.append(change)
+    return judged
+
+
+def _allow_for_other_seeds(
+    changes: list[ComparedValue], pairs: list[CellPair]
+) -> list[ComparedValue]:
+    """Test the violations of an algorithm that has some in both runs, where the seeds differ.
+
+    Other seeds hit the same bug more or less often. A rise that chance explains is unclear.
+    """
+    old = {it.cell.algorithm for it in changes if it.before}
+    new = {it.cell.algorithm for it in changes if it.after}
+    tests = {}
+    for pair in pairs:
+        cell, old_trials, new_trials = pair
+        if cell.algorithm in old & new and set(old_trials["seed"]) != set(new_trials["seed"]):
+            tests[cell] = _test_cell(pair, FAILURES[BROKEN])
+    corrected = holm_correction(list(tests.values()), 1)
+    noisy = {cell for cell, p in zip(tests, corrected, strict=True) if not p < ALPHA}
+
+    judged = []
+    for change in changes:
+        if change.cell in noisy:
+            has_risen = change.verdict is Difference.WORSE
+            change = replace(change, verdict=Difference.UNCLEAR if has_risen else Difference.SAME)
         judged.append(change)
     return judged
 

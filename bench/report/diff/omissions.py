@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
-from bench.report.data.classification import FAILURES
+from bench.report.data.classification import BROKEN, FAILURES
 from bench.report.data.conditions import NamedConditions
 from bench.report.data.grouping import CellKey
 from bench.report.data.measures import DOWNTIME, FAILOVER, IDLE_MESSAGES, MESSAGES
@@ -15,12 +15,13 @@ from bench.report.diff.comparison import (
     GATED,
     RATE,
     RATES,
+    SIDE_TIMES,
     TIME_COLUMNS,
-    VIRTUAL_CPU,
     ComparedValue,
     Difference,
 )
 from bench.report.diff.exact_counts import find_lacking_kinds
+from bench.report.diff.names import MEASURE_LABELS
 from bench.report.diff.paired_cells import (
     SWEEP_ADVICE,
     describe_election,
@@ -79,8 +80,10 @@ def describe_inconclusive(
     where = _name_cell(elections, first.cell)
     counts = f"{first.before:g} of {old} trials before and {first.after:g} of {new} after"
     more = f" ({len(unclear)} such cells)" if len(unclear) > 1 else ""
-    few = "so few trials cannot show whether that is noise"
-    text = f"{first.what}: {counts} in {where}{more}; {few}, so run more with --trials"
+    advice = "so few trials cannot show whether that is noise, so run more with --trials"
+    if first.what == BROKEN:
+        advice = "both runs have violations, so give both the same --seed and --trials"
+    text = f"{MEASURE_LABELS.get(first.what, first.what)}: {counts} in {where}{more}; {advice}"
     yield Omission(text, is_gap=True)
 
 
@@ -238,8 +241,8 @@ def find_untimed(results: Results, changes: list[ComparedValue]) -> set[CellKey]
     """Return the cells that have a time above 0 which is not decided among the `changes`."""
     changes = [change for change in changes if change.verdict is not Difference.UNCLEAR]
     cells = set[CellKey]()
-    # The CPU time may be left out whatever the number of trials
-    for column in set(TIME_COLUMNS) - {VIRTUAL_CPU.column}:
+    # These may be left out whatever the number of trials
+    for column in set(TIME_COLUMNS) - set(SIDE_TIMES):
         timed = find_cells(results.trials[COMPARED[column].evaluate(results.trials) > 0])
         # The downtime replaces the failover time, which a run lacks if its leader stayed
         standing_in = {column, DOWNTIME.column} if column == FAILOVER.column else {column}

@@ -1,5 +1,6 @@
 """Format a comparison of two runs as text, as a table and as a figure."""
 
+import textwrap
 from collections import Counter
 from collections.abc import Iterator
 from itertools import cycle
@@ -62,7 +63,8 @@ SAMPLED = {column: MEASURE_LABELS[column] for column in COMPARED}
 SAMPLED[MESSAGES.column] = "schedule-dependent messages"
 MAX_OUTCOMES = 5  # that the summary names
 MAX_ROWS = 8  # of the table, in the terminal and in Markdown
-MARKERS = dict(zip(TIME_COLUMNS, cycle("soP^Dv")))
+MAX_TITLE_CHARS = 34  # in one line above a panel
+MARKERS = dict(zip(TIME_COLUMNS, cycle("soP^Dv<>")))
 
 
 # -- in words ------------------------------------------------------------------------------------
@@ -146,7 +148,11 @@ def judge_comparison(comparison: Comparison) -> Verdict:
             reason += f" ({verdicts[Difference.WORSE]} regressions in all)"
         return Verdict(Decision.FAIL, "; ".join([reason, *_list_context(comparison, worst)]))
     if comparison.gaps:
-        return Verdict(Decision.INCONCLUSIVE, comparison.gaps[0])
+        reasons = comparison.gaps[:1]
+        # A failure that is unclear has a gap of its own
+        if worst is None or worst.what not in FAILURES:
+            reasons += _describe_noisy_failure(comparison)
+        return Verdict(Decision.INCONCLUSIVE, "; ".join(reasons))
     reason = f"no regression in {len(comparison.counted):,} compared values"
     return Verdict(Decision.PASS, "; ".join([reason, *_list_caveats(comparison)]))
 
@@ -345,7 +351,11 @@ def _name_value(comparison: Comparison, change: ComparedValue) -> str:
 
 def _find_worst(comparison: Comparison) -> ComparedValue | None:
     """Pick the change to show first: a violated property, else the largest growth."""
-    return max((it for it in comparison.shown if it.verdict in BAD), key=_weigh, default=None)
+    bad = [it for it in comparison.shown if it.verdict in BAD]
+    # A cell's median also has the trials without a partner, which blur what the pairs show
+    paired = {(it.cell, it.verdict) for it in bad if it.pairs[1]}
+    sharp = [it for it in bad if it.what != MESSAGES.column or (it.cell, it.verdict) not in paired]
+    return max(sharp, key=_weigh, default=None)
 
 
 def _weigh(change: ComparedValue) -> tuple[int, bool, float]:
@@ -410,7 +420,7 @@ def plot_ratios_by_cell(comparison: Comparison) -> Figure:
                 offset = 0.6 * ((times.index(change.what) + 0.5) / len(times) - 0.5)
                 _draw_ratio(axis, change, rows.index(change.cell[:3]) + offset, colour)
         axis.grid(axis="y", visible=False)
-        axis.set_title(comparison.elections[fault].label)
+        axis.set_title(_title_panel(comparison, fault))
         axis.set_xlabel(f"{comparison.after} / {comparison.before} (above 1: longer)")
         _scale_ratios(axis, changes)
 
@@ -429,6 +439,13 @@ def plot_ratios_by_cell(comparison: Comparison) -> Figure:
     handles.append(hollow)
     figure.legend(handles=handles, loc="outside lower left", ncols=3, frameon=False)
     return figure
+
+
+def _title_panel(comparison: Comparison, fault: str) -> str:
+    """Name a fault as the table does, in lines that fit a panel."""
+    # A panel has all cells of its fault, so it names no dead nodes
+    any_cell = CellKey("", "", 0, fault, "")
+    return textwrap.fill(name_fault(comparison, any_cell), MAX_TITLE_CHARS)
 
 
 def _list_plot_rows(changes: list[ComparedValue]) -> list[tuple[str, str, int]]:
@@ -455,7 +472,8 @@ def _draw_ratio(axis: Axes, change: ComparedValue, y: float, colour: str) -> Non
     """Draw one ratio with its interval."""
     marker = MARKERS[change.what]
     if np.isnan(change.ratio):
-        axis.text(1, y, f" {change.verdict}; no ratio", fontsize=7, va="center")
+        name = MEASURE_LABELS[change.what].removesuffix(", ms")
+        axis.text(1, y, f" {name}: {change.verdict}", fontsize=7, va="center")
     fill = "white" if change.verdict in (Difference.SAME, Difference.UNCLEAR) else colour
     axis.plot([change.low, change.high], [y, y], color=colour, linewidth=1)
     axis.plot([change.ratio], [y], marker=marker, color=colour, markersize=4, markerfacecolor=fill)

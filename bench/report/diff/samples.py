@@ -23,6 +23,7 @@ from bench.report.diff.comparison import (
     GATED,
     PAYLOAD,
     RATES,
+    SIDE_TIMES,
     TIME_COLUMNS,
     UNGATED,
     VIRTUAL_CPU,
@@ -46,7 +47,7 @@ FAMILIES = (
     (MESSAGES.column,),
     tuple(column for column in GATED if column != MESSAGES.column),
     UNGATED,
-    (VIRTUAL_CPU.column,),
+    *((column,) for column in SIDE_TIMES),
 )
 # No machine makes an algorithm send more messages, or take more hops
 COUNTS = (MESSAGES.column, PAYLOAD.column, HOPS.column)

@@ -92,6 +92,26 @@ def test_a_violated_property_is_never_noise_and_another_failure_may_be(tmp_path)
     assert found["killed", "failed elections"].trials == (2, 1)
 
 
+@pytest.mark.parametrize(
+    ("counts", "first_seed", "verdict"),
+    [
+        ((2, 3), 0, "FAIL"),
+        ((2, 3), 100, "INCONCLUSIVE"),
+        ((3, 2), 100, "PASS"),
+        ((0, 1), 100, "FAIL"),
+        ((2, 18), 100, "FAIL"),
+    ],
+)
+def test_other_seeds_may_hit_an_old_bug_more_often(tmp_path, counts, first_seed, verdict) -> None:
+    seeds = [*range(20)], [*range(first_seed, first_seed + 20)]
+    sides = [failing(bad, 20, True) | {"seed": own} for bad, own in zip(counts, seeds, strict=True)]
+    comparison = compare_results(*two_runs(tmp_path, {"mine": sides}))
+    line = judge_comparison(comparison).format_line()
+    assert line.startswith(verdict)
+    assert ("the same --seed and --trials" in line) == (verdict == "INCONCLUSIVE")
+    assert not any(it.verdict == "better" for it in comparison.changes)
+
+
 def judge_failures(tmp_path, before: list[bool], after: list[bool], **columns) -> set[tuple[str, int]]:
     """Return the verdicts on the failed elections, with their pools. The lists say which trials fail."""
     runs = []

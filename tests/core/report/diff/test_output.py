@@ -4,6 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from matplotlib.text import Text
 
 from bench.engines.base.interface import Settings
 from bench.report.data.conditions import Conditions
@@ -105,6 +106,15 @@ def test_no_test_is_named_if_none_was_needed() -> None:
         ),
         (compared(SLOWER, UNCLEAR, gaps=["one", "two"]), "INCONCLUSIVE: one"),
         (
+            compared(ComparedValue(BULLY, "split brain", 0, 4, Difference.SAME, trials=(5, 5)), gaps=["one"]),
+            "INCONCLUSIVE: one; split brain in 4 of 5 trials, before in 0 of 5, which more trials would test",
+        ),
+        (
+            compared(MORE, replace(SAMPLED, cell=BULLY)),
+            "FAIL: Ok messages of Bully, 8 nodes, first election: 25 instead of 20 on average, +25.0% in 2 of 5 trials "
+            "(2 regressions in all)",
+        ),
+        (
             compared(SLOWER, MORE, gaps=["one"]),
             "FAIL: Ok messages of Bully, 8 nodes, first election: 25 instead of 20 on average, +25.0% in 2 of 5 trials",
         ),
@@ -190,6 +200,7 @@ SMALL = BULLY._replace(n=3)
     ("changes", "lines"),
     [
         ([SAME, STEADY], []),
+        ([FROM_0], ["Ring: longer leaderless time, 0 → 250 ms, in 1 of 1 cell (n = 4: leader-crash, dead 0)"]),
         (
             # The percentages are of all messages of a cell: 27 to 32, and 4 to 6
             [SAME, MORE, replace(MORE, cell=SMALL, before=4, after=6), replace(SAME, cell=BULLY._replace(n=16))],
@@ -222,6 +233,10 @@ SMALL = BULLY._replace(n=3)
                 "Bully: longer latency, +700%, in 1 of 1 cell (n = 8: first election); "
                 "a change that is no regression in idle messages, -50%, in 1 of 1 cell (n = 8: first election)"
             ],
+        ),
+        (
+            [SAMPLED, replace(SAMPLED, cell=RING._replace(n=3), after=10, ratio=1 + 1e-9, pooled=2)],
+            ["Ring: more messages, up to +50%, in 2 of 2 cells (n = 3 to 4: leader-crash, dead 0)"],
         ),
         (
             [replace(SAMPLED, verdict=Difference.UNCLEAR)],
@@ -270,7 +285,7 @@ def test_the_figure_has_a_panel_for_each_fault_and_a_row_for_each_cell() -> None
     assert [label.get_text() for label in first.get_yticklabels()] == ["Bully, n = 8", "Bully, n = 16", "Ring, n = 4"]
     assert read(first) == [("None", [7, 9], -0.15), ("o", [8], -0.15), ("None", [7, 9], 1.15), ("D", [8], 1.15)]
     assert read(crash)[:2] == [("None", [0.1, 2], 1.85), ("o", [0.5], 1.85)]
-    assert [(it.get_text(), *it.get_position()) for it in crash.texts] == [(" slower; no ratio", 1, 2.15)]
+    assert [(it.get_text(), *it.get_position()) for it in crash.texts] == [(" leaderless time: slower", 1, 2.15)]
     assert [axis.lines[2].get_markerfacecolor() == "white" for axis in (first, crash)] == [False, True]
     assert [axis.get_title(loc="left") for axis in (first, crash)] == ["first election", "leader-crash"]
     assert (first.get_xscale(), first.get_xlabel()) == ("log", "new / old (above 1: longer)")
@@ -282,6 +297,17 @@ def test_the_figure_has_a_panel_for_each_fault_and_a_row_for_each_cell() -> None
         (it.get_label(), it.get_marker(), it.get_markerfacecolor() == "white") for it in figure.legends[0].get_lines()
     ]
     assert keys == [("latency", "o", False), ("leaderless time", "D", False), ("not significant", "o", True)]
+
+
+def test_the_titles_of_panels_do_not_overlap() -> None:
+    faults = ["leader-crash", "partition:leader-alone,for=2s+loss:0.05+drift:0.01", "none"]
+    conditions = [Conditions(it, ("latency 20ms", "detector probe=all"), beats=True) for it in faults]
+    changes = [replace(SLOWER, cell=BULLY._replace(fault=it.name)) for it in conditions]
+    figure = plot_ratios_by_cell(compared(*changes, elections={it.name: it for it in conditions}))
+    figure.draw_without_rendering()
+    for axis in figure.axes:
+        (title,) = (it for it in axis.findobj(Text) if it.get_text() == axis.get_title(loc="left"))
+        assert title.get_window_extent().x1 <= axis.get_window_extent().x1
 
 
 def test_a_figure_of_small_changes_or_of_none() -> None:

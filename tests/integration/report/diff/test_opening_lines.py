@@ -26,6 +26,7 @@ class Edited(Bully):
         for _ in range({extra}):
             self.send(self.ports[0], Coordinator(self.epoch, self.id))
 """
+RAFT = "from algorithms.quorum.raft import Raft\n\nclass Edited(Raft):\n    check_quorum = {}\n"
 GRID = {"profile": "default", "engine": "simulate", "nodes": "3,5", "faults": "none,leader-crash", "trials": 16}
 
 
@@ -78,3 +79,14 @@ def test_the_line_names_all_shapes_of_a_cut_as_one_fault(tmp_path: Path) -> None
         api.run(algorithms=str(program), out=tmp_path / name, **grid)
     (line,) = describe_algorithms(compare_runs(tmp_path / "before", tmp_path / "chatty"))
     assert "(n = 3: cut:every)" in line
+
+
+def test_a_longer_time_with_a_stale_leader_is_named(tmp_path: Path) -> None:
+    grid = GRID | {"nodes": 5, "faults": "partition:leader-alone,for=2s"}
+    for name, checks_quorum in (("before", True), ("after", False)):
+        program = tmp_path / f"{name}_code" / "edited.py"
+        program.parent.mkdir()
+        program.write_text(RAFT.format(checks_quorum))
+        api.run(algorithms=str(program), out=tmp_path / name, **grid)
+    (line,) = describe_algorithms(compare_runs(tmp_path / "before", tmp_path / "after"))
+    assert "longer time with a stale leader" in line
