@@ -1,13 +1,11 @@
 """Store the trials of a live session as an ordinary run."""
 
-import os
 from pathlib import Path
 
 import msgspec
 
 from bench._support.shell_commands import typed_command
 from bench.engines.base.interface import Finished, Settings
-from bench.errors import BadInputError
 from bench.runs.start_or_resume import record_environment, start_run
 from bench.runs.storage.writer import Run
 
@@ -20,9 +18,7 @@ class RunRecorder:
     """
 
     def __init__(self, out: str) -> None:
-        if os.path.exists(Path(out, "manifest.json")):
-            raise BadInputError(f"--out: {out!r} already holds a run; choose another directory")
-        Run.check_new(Path(out))
+        Run.check_new(Path(out), can_resume=False)
         self.out = out
         self.settings = list[Settings]()  # of each trial
         self.run: Run | None = None  # None before the first trial

@@ -203,6 +203,8 @@ def read_logs(kept: Iterable[tuple[Path, int, int]]) -> Iterator[Log]:
 
 def store_joined(folders: Sequence[Path], out: str, command: str) -> Run:
     """Make a new run of several: in the folder `out`, or in one named after the time."""
+    if out:
+        Run.check_new(Path(out), can_resume=False)
     for part in folders:
         check_readable(part)
     joined = join_runs(folders)

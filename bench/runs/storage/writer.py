@@ -154,14 +154,17 @@ class Run:
         os.close(self.lock)
 
     @staticmethod
-    def check_new(folder: Path) -> None:
-        """Check that a run can be created at `folder`, without creating anything."""
+    def check_new(folder: Path, can_resume: bool = True) -> None:
+        """Check that a run can be created at `folder`, without creating anything.
+
+        `can_resume` says whether the command has `--resume`, which a refusal then advises.
+        """
         check_reachable("out", folder / "manifest.json")
         if (folder / "manifest.json").exists():
-            raise BadInputError(
-                f"--out: {str(folder)!r} holds a run already; "
-                "choose another directory, or finish that run with run --resume"
-            )
+            advice = "choose another directory"
+            if can_resume:
+                advice = "add --resume to finish it, or choose another"
+            raise BadInputError(f"--out: {str(folder)!r} holds a run already; {advice}")
         if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
             raise BadInputError(
                 f"--out: {str(folder)!r} holds something that is not a run; "

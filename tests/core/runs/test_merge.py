@@ -42,7 +42,7 @@ def test_a_joined_run_has_all_trials_and_can_run_them_again(parts: list[Path], t
 
 
 def test_a_merge_into_a_run_advises_no_option_that_report_lacks(parts: list[Path]) -> None:
-    with pytest.raises(BadInputError, match=r"holds a run already; choose another directory, .* run --resume$"):
+    with pytest.raises(BadInputError, match=r"holds a run already; choose another directory$"):
         store_joined(parts, str(parts[0]), "")
 
 
