@@ -22,7 +22,7 @@ from bench.report.all_cells import tabulate_everything
 from bench.report.data.load import load_results
 from bench.report.data.measures import FAILOVER, HOPS, LEADERLESS
 from bench.report.diff.compare import compare_results
-from bench.report.diff.comparison import COMPARED
+from bench.report.diff.comparison import COMPARED, STALE_LEADER
 from bench.report.diff.output import describe_changes
 from bench.report.diff.paired_cells import overlay_runs
 from bench.report.html_report import build_report
@@ -500,6 +500,10 @@ def test_a_comparison_says_what_the_two_reports_say(tmp_path, subjects, affected
     old, new, both = map(read_all_cells, (before, after, overlay_runs(after, before)))
     comparison = compare_results(before, after)
     slower = [change for change in comparison.changes if change.verdict == "slower"]
+    stale = [change for change in slower if change.what == STALE_LEADER.column]
+    named = [(new[it.cell.algorithm]["Outcome"], it.before, it.after) for it in stale]
+    assert named == ([("stale leader", 0, 3)] if affected == 12 else [])
+    slower = [change for change in slower if change not in stale]
     assert Counter(COMPARED[change.what] for change in slower) == {FAILOVER: 2, LEADERLESS: 2}
     for change in slower:
         name, measure = change.cell.algorithm, COMPARED[change.what]
