@@ -31,8 +31,7 @@ endif
 
 .PHONY: setup setup-all help package clean bench-quick bench bench-full bench-faults systems systems-full live report
 .PHONY: check lint types accept test test-expected test-integration test-all test-again test-nightly test-package test-windows test-browser test-perf regress
-.PHONY: test-costly test-slow test-browser-slow
-.PHONY: mutants mutation doubt study docs pictures pages versions
+.PHONY: mutants mutation doubt study pictures pages versions
 
 PYTEST = $(BIN)/pytest --benchmark-disable
 ACCEPT = $(PYTEST) --accept --quiet -n $(CORES)
@@ -164,13 +163,6 @@ test-again: setup # the tests that failed last, one after the other
 
 test-nightly: setup # the tests and cases that CI leaves out; AREA=report runs those of one job
 	$(call run_tests,tests/core tests/expected tests/integration tests/browser tests/nightly --area=$(or $(AREA),all))
-
-# Older names
-docs: accept
-test-costly: test-integration
-test-slow: test-nightly
-test-browser-slow: $(BIN)/playwright
-	$(MAKE) test-nightly AREA=browser
 
 test-package: setup # build the wheel, install it elsewhere and run every command; needs the package index
 	$(BIN)/pytest tests/package $(TESTS)

@@ -2,7 +2,6 @@
 
 from importlib import import_module
 
-from algorithms._compat.old_names import restore_old_names
 from algorithms.model import Claims, Node
 
 # One line for each algorithm, named after its file. The order decides colours and markers, so add
@@ -43,4 +42,3 @@ def _load(entry: str) -> tuple[str, type[Node]]:
 
 
 ALGORITHMS: dict[str, type[Node]] = dict(map(_load, _ENTRIES))
-restore_old_names(ALGORITHMS)

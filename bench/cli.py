@@ -256,12 +256,8 @@ SWEEP_ONLY_OPTIONS = tuple(name for name, it in RUN_OPTIONS.items() if not it.in
     metavar="FILE",
     help="File to write; its suffix chooses the format.  [default: text on standard output]",
 )
-# Earlier versions refused it with an explanation, too
-@one_option("--for", "span", hidden=True)
 @progress_by_clock()
-def trace(
-    folder: str | None, trial: int | None, out: str | None, span: str | None, **given: Any
-) -> None:
+def trace(folder: str | None, trial: int | None, out: str | None, **given: Any) -> None:
     """Show one election and its critical path: a new one, or one of the stored run RUN.
 
     After RUN, flags such as -a, -n and -f name a plotted point, and its median trial is shown. It
@@ -276,10 +272,6 @@ def trace(
     from bench.runs.storage.reader import find_run
     from bench.trace.print_or_export import show
 
-    if span is not None:
-        raise BadInputError(
-            "--for: a trace shows one election, however long it takes; leave it out"
-        )
     options = given_options(given)
     path = read_trace_path(out)
     if folder is None:

@@ -61,7 +61,7 @@ def format_invocation() -> str:
     program = os.path.join(os.path.dirname(started), PROGRAM_FILE)
     if os.path.exists(program):
         return format_program(program)
-    return f"{format_program(sys.executable)} -m bench"
+    return f"{format_program(sys.executable)} -m election_bench"
 
 
 def format_argument(word: object) -> str:

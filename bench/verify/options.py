@@ -355,8 +355,6 @@ def make_system(options: VerifyOptions, algorithm: str, ids: Sequence[Id]) -> St
         system = StateSpace(scenario, options, anyone)
     except ValueError as error:
         raise BadInputError(f"--{name_option(error, 'topology')}: {error}") from None
-    # Earlier versions printed counterexamples in which no node starts, and those can be replayed
-    system.needs_start = options.schedule is None
     return system
 
 

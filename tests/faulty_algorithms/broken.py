@@ -309,7 +309,11 @@ BROKEN: dict[str | Change, set[str]] = {  # a class here or a changed algorithm 
         "    def init(self)",
         "    def is_majority(self, others): return others + 1 > self.n // 2 or self.n == 2\n\n    def init(self)",
     ): {"minority"},
-    ("quorum.raft", "    def init(self)", "    def on_recover(self, record): self.wait()\n\n    def init(self)"): {
+    (
+        "quorum.raft",
+        "    def init(self)",
+        "    def on_recover(self, record): self._reset_election_timer()\n\n    def init(self)",
+    ): {
         "adversity",
         "interleavings",
     },

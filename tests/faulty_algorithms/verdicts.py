@@ -318,7 +318,7 @@ class Forgetful(Raft):
 
     def on_recover(self, record: Message | None) -> None:
         self.epoch = record.epoch if isinstance(record, Voted) else 0
-        self.wait()
+        self._reset_election_timer()
 
 
 class Faint(Pulses):

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-import bench
+from bench import api
 from bench.trial.faults.partitions import resolve_links
 from bench.trial.faults.plan import Cut, Leader
 from bench.trial.faults.whom import Roles
@@ -19,5 +19,5 @@ def cut_links(kind, live, leader):
 
 def run_cuts(folder: Path, fault: str, n: int = 3, **options):
     options = {"engine": "simulate", "delta": "1ms"} | options
-    results = bench.run(algorithms="raft", nodes=n, faults=fault, trials=1, out=folder / "run", **options)
+    results = api.run(algorithms="raft", nodes=n, faults=fault, trials=1, out=folder / "run", **options)
     return results.trials.iloc[0]

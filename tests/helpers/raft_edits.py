@@ -41,7 +41,9 @@ def add_to_init(line: str) -> tuple[str, str]:
 HESITATES = add_method("time_until_candidacy(self): return 7 * self.was_led + super().time_until_candidacy()")
 ABSTAINS = add_method("wants_candidacy(self): was_led, self.was_led = self.was_led, False; return not was_led")
 SPLITS_VOTES = add_method("time_until_candidacy(self): return 5 + (1.5 if self.was_led else 5) * self.rng.random()")
-FAILOVER_STORM = add_method("lead(self): super().lead(); [self.send_heartbeats() for _ in range(3 * self.was_led)]")
+FAILOVER_STORM = add_method(
+    "_become_leader(self): super()._become_leader(); [self.send_heartbeats() for _ in range(3 * self.was_led)]"
+)
 MORE_HEARTBEATS = add_to_init("self.heartbeat = 2")
 FEWER_HEARTBEATS = add_to_init("self.heartbeat = 3.3")
 LARGER_PAYLOAD = ('"x"', '"x" * 201')

@@ -52,7 +52,6 @@ FLOORS = (
     "api",
     "cli",
     "__main__",
-    "_compat",  # only the entries of the packages install it
     "package",
 )
 FLOOR = {part: floor for floor, parts in enumerate(FLOORS) for part in parts.split()}
@@ -212,12 +211,6 @@ def test_nothing_imports_a_test_module() -> None:
 )
 def test_an_import_of_a_test_module_is_found(source: str) -> None:
     assert imports_a_test(source)
-
-
-def test_the_tests_of_the_report_use_no_retired_code() -> None:
-    files = list((ROOT / "tests").glob("*/report/**/*.py"))
-    assert files
-    assert [path for path in files if "_compat" in list_imported_names(path.read_text())] == []
 
 
 def test_no_imports_go_in_a_circle() -> None:

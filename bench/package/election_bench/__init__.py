@@ -9,6 +9,7 @@ This package loads `bench` and `algorithms` from the installation, even if the w
 modules of those names. Your own `algorithms` keeps working; import your own `bench` first.
 """
 
+import random
 import sys
 from importlib import import_module
 from importlib.machinery import PathFinder
@@ -19,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 HERE = Path(__file__).resolve()
 # The directory of `bench`: beside this package in an installation, two above it in a checkout
 HOMES = (HERE.parents[1], HERE.parents[3])
-HOME = next(home for home in HOMES if (home / "bench" / "_compat" / "finder.py").exists())
+HOME = next(home for home in HOMES if (home / "bench" / "_support" / "own_packages.py").exists())
 
 
 def load_bench() -> None:
@@ -43,7 +44,7 @@ def load_bench() -> None:
 
 load_bench()
 
-from bench._compat.finder import using_our_algorithms  # noqa: E402
+from bench._support.own_packages import using_our_algorithms  # noqa: E402
 
 with using_our_algorithms():
     from algorithms import model
@@ -66,13 +67,13 @@ if TYPE_CHECKING:
     from bench.services.model import Adapter, ClockedRecipe, Recipe, Server, System
     from bench.services.probe.result import Tried, TriedFault
 
-BadInput = BadInputError  # the old name
+BadInput = BadInputError  # the manual shows both names
 
 # Loaded on first use, since node processes import this package, too
 LAZY = {
     **dict.fromkeys(
         ("benchmark_election", "draw", "figures", "plot", "read", "run", "table", "try_service"),
-        "bench",
+        "bench.api",
     ),
     "Results": "bench.report.data.results",
     **dict.fromkeys(("Tried", "TriedFault"), "bench.services.probe.result"),
@@ -114,7 +115,11 @@ __all__ += model.__all__
 def __getattr__(name: str) -> Any:
     if name not in LAZY:
         raise AttributeError(f"module 'election_bench' has no attribute {name!r}")
-    return getattr(import_module(LAZY[name]), name)
+    # Importing rich draws from the user's global RNG
+    state = random.getstate()
+    module = import_module(LAZY[name])
+    random.setstate(state)
+    return getattr(module, name)
 
 
 def __dir__() -> list[str]:

@@ -200,9 +200,6 @@ class FaultFinding(msgspec.Struct, frozen=True, kw_only=True):
     leaderships: list[Leadership] = []
     unconfirmed_exits: list[Exit] = []  # those that did not recur when the fault was rerun
     routine_exits: list[Exit] = []  # those of standbys that also exit without a fault
-    # Only the steps in `_compat/retired/try_steps.py` set these two
-    reached: bool = True
-    after: str | None = None
 
     @property
     def duration(self) -> float:

@@ -9,8 +9,6 @@ from enum import StrEnum
 
 import msgspec
 
-from bench.services.probe.old_injection_points import OLD_TEMPLATES, OLD_TERMINATING
-
 
 class RequestFault(StrEnum):
     """A fault that can be injected at a request."""
@@ -94,10 +92,8 @@ def parse_injection_point(text: str) -> InjectionPoint:
         text = later[1]
         skips = int(later[2]) - 1
     roles = "|".join(Role)
-    text = text.replace(OLD_TERMINATING, f"the {Role.TERMINATING}")
-    templates = [*TEMPLATES.items(), *OLD_TEMPLATES.items()]
     # Longest template first, since a shorter one would match its extra words as part of the request
-    for fault, sentence in sorted(templates, key=lambda it: -len(it[1])):
+    for fault, sentence in sorted(TEMPLATES.items(), key=lambda it: -len(it[1])):
         pattern = sentence.format(role=f"(?P<role>{roles})", request="(?P<request>.+)")
         if found := re.fullmatch(pattern, text):
             role = Role(found["role"])

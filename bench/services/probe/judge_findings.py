@@ -157,7 +157,7 @@ def judge_leadership(finding: FaultFinding, program: Program, limits: Limits) ->
     if finding.force_killed:
         late = f"but still ran {SHUTDOWN_GRACE:g} s later, and was killed"
         return Judgement(wrong=f"{what}, {late}.")
-    if finding.missing == Effect.STOPPED or not finding.reached:  # the victim may rightly lead
+    if finding.missing == Effect.STOPPED:  # the victim may rightly lead
         return safety
     liveness = judge_liveness(finding, program, limits, what)
     return safety if safety.doubt and not liveness.wrong else liveness

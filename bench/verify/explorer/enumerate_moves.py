@@ -126,7 +126,6 @@ class StateSpace:
         if rules.has_heartbeats and rules.crashes:
             self.any_initiators = False  # no node is notified of a crash, so each must start itself
         # Whether some node starts in every execution
-        self.needs_start = True
         # If no draw is a choice, an event is one move, and its handler runs only if that is taken
         self.is_lazy = not (rules.must_end or self.transitions.reduce)
         # The moves in which nodes crash between two events, by position
@@ -268,7 +267,7 @@ class StateSpace:
 
     def must_start(self, state: SystemState, position: Position) -> bool:
         """Return whether no node has started, and this is the last one that can."""
-        if state[STARTED] or not self.needs_start:
+        if state[STARTED]:
             return False
         later = self.network.list_node_states(state)[position + 1 :]
         return not any(node_state.starts for node_state in later)

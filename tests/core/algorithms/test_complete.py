@@ -9,8 +9,8 @@ from algorithms import ALGORITHMS
 from algorithms.complete.invitation import Invitation
 from algorithms.complete.sublinear import Best, Rank
 from algorithms.model import Message, Send, View
-from bench import BadInputError
 from bench.engines.simulate.run_trial import Simulate
+from bench.errors import BadInputError
 from bench.runs.settings import make_settings
 from bench.trial.execution_record import Execution, Monitor
 from bench.trial.faults.parser import parse_joined

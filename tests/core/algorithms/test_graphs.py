@@ -8,9 +8,9 @@ import pytest
 
 from algorithms.graph.echo_extinction import EchoExtinction
 from algorithms.model import Arrangement
-from bench import BadInputError
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
+from bench.errors import BadInputError
 from bench.regress.oracle.theorem_check import check_trial
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings

@@ -4,8 +4,8 @@ import ast
 
 import pytest
 
-from bench import BadInputError
 from bench.cli import cli
+from bench.errors import BadInputError
 from bench.runs.engine_registry import ENGINES, get_engine
 from bench.runs.settings import make_settings
 from tests import ROOT

@@ -8,8 +8,8 @@ import msgspec
 import pytest
 
 from algorithms import ALGORITHMS
-from bench import BadInputError
 from bench.engines.processes.launcher_client import LauncherClient
+from bench.errors import BadInputError
 from bench.regress.baseline import Baseline, algorithm_label, read_baseline, write_baseline
 from bench.regress.exact_cases import make_case_scenario, make_cases
 from bench.regress.exact_checks import check_bounds, check_mean

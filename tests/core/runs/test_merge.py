@@ -5,7 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from bench import BadInputError, api
+from bench import api
+from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
 from bench.runs.merge import store_joined
 from bench.runs.plan.trial_numbering import Schedule

@@ -5,8 +5,8 @@ import tomllib
 import pytest
 
 from algorithms import ALGORITHMS
-from bench import BadInputError
 from bench.api import format_options
+from bench.errors import BadInputError
 from bench.regress import main as regress
 from bench.runs.parse_options import OPTIONS, collect_parameters
 from bench.runs.plan.trial_numbering import Schedule

@@ -2,8 +2,8 @@
 
 import pytest
 
-from bench import BadInputError
 from bench.engines.simulate.run_trial import Simulate
+from bench.errors import BadInputError
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings
 from bench.trial import resolve, scenario

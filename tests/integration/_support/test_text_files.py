@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from bench import BadInputError
+from bench.errors import BadInputError
 from bench.runs.settings import read_profile
 from bench.trial.network.latency import read_matrix
 

@@ -11,9 +11,9 @@ from pathlib import Path
 import psutil
 import pytest
 
-from bench import HarnessError
 from bench._support.host.fresh_interpreter import SpawnedProcess
 from bench._support.host.worker_pool import map_in_order, worker_main
+from bench.errors import HarnessError
 from tests import ROOT
 
 

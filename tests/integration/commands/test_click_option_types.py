@@ -9,10 +9,10 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from bench import BadInputError
 from bench import api as notebook
 from bench._support.text_files import expand_home
 from bench.cli import cli
+from bench.errors import BadInputError
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings, read_profile
 from bench.trial.network.latency import seconds
@@ -134,7 +134,6 @@ OPTIONS = {
     for name, command in cli.commands.items()
     for option in command.params
     if isinstance(option, click.Option) and not option.is_flag
-    if (name, option.opts[-1]) != ("trace", "--for")  # which is always refused
     if (name, option.opts[-1]) != ("tune", "--detector")  # which has only one value
     if (name, option.opts[-1]) != ("tune", "--interval")  # which needs a file
     if (name, option.opts[-1]) != ("tune", "--param")  # which is merged later, by the code of `run`

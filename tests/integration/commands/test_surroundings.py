@@ -47,7 +47,7 @@ def test_a_report_does_not_obey_the_matplotlib_of_the_user(tmp_path):
 @pytest.mark.nightly
 def test_a_script_needs_no_main_guard(tmp_path):
     options = 'algorithms="ring", nodes=3, trials=99, engine="simulate", faults="none", out="run"'
-    (tmp_path / "script.py").write_text(f"import bench\nprint(len(bench.run({options}).trials))\n")
+    (tmp_path / "script.py").write_text(f"import election_bench\nprint(len(election_bench.run({options}).trials))\n")
     done = subprocess.run([sys.executable, "script.py"], capture_output=True, text=True, cwd=tmp_path, check=False)
     assert (done.stdout, done.returncode) == ("99\n", 0), done.stderr
 

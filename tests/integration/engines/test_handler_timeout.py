@@ -9,10 +9,10 @@ from concurrent.futures import ThreadPoolExecutor
 import msgspec
 import pytest
 
-from bench import BadInputError
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
+from bench.errors import BadInputError
 from bench.trial.guards import handler_timeout
 from bench.trial.scenario import Scenario
 from bench.verify.explorer.enumerate_moves import StateSpace

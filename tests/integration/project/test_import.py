@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from bench._compat import finder
+from bench._support import own_packages as finder
 from tests import ROOT
 from tests.helpers.nightly import parametrize
 
@@ -76,10 +76,9 @@ def test_an_overwritten_package_is_named(tmp_path: Path, monkeypatch: pytest.Mon
 
 def test_each_module_is_loaded_once_whatever_its_name(tmp_path: Path) -> None:
     code = """
-import election_bench, election_bench.sweep, election_bench.systems.model
-import algorithms.model, bench.runs.sweep, bench.services.model
-assert vars(election_bench.sweep) is vars(bench.runs.sweep)  # a view, which adapts old calls
-assert election_bench.systems.model is bench.services.model
+import election_bench
+import algorithms.model, bench.services.model
+assert election_bench.Recipe is bench.services.model.Recipe
 assert election_bench.Node is algorithms.model.Node
 assert all(hasattr(election_bench, name) for name in dir(election_bench))
 print("same")

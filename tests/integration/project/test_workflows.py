@@ -20,16 +20,6 @@ CI = ROOT / ".ci" / "run"
 WORKFLOWS = sorted((ROOT / ".github" / "workflows").glob("*.yml"))
 NIGHTLY = ROOT / ".github" / "workflows" / "nightly.yml"
 FILES = sorted((ROOT / "tests").rglob("test_*.py"))
-OLD_STUDY_TARGETS = [
-    *("historic-bugs", "rankings", "ttl", "families", "scale", "raft-paper"),
-    *("raft-libraries", "papers", "libraries", "endurance", "survivors", "perf"),
-]
-OLD_TARGETS = {
-    "docs": "accept",
-    "test-costly": "test-integration",
-    "test-slow": "test-nightly",
-    "test-browser-slow": "test-nightly AREA=browser",
-}
 STAND_IN_MAKE = """
 echo "make $*" >>commands
 echo "made $1"
@@ -162,11 +152,6 @@ def test_nightly_adds_cases_and_their_job_runs_only_those() -> None:
     assert collect("--area=report") == set()
 
 
-@pytest.mark.parametrize(("old", "new"), OLD_TARGETS.items())
-def test_an_old_target_runs_its_tests(old: str, new: str) -> None:
-    assert dry_run(*new.split()) in dry_run(old)
-
-
 @pytest.mark.parametrize("path", [CI, *WORKFLOWS], ids=lambda path: path.name)
 def test_no_failure_is_retried_or_ignored(path: Path) -> None:
     assert not re.findall(r"\|\||test-again|continue-on-error|rerun", path.read_text())
@@ -214,11 +199,6 @@ def test_every_study_names_a_program_or_a_profile_that_exists() -> None:
         assert find_spec(module), module
     for profile in re.findall(r"--profile (\S+)", commands):
         assert (ROOT / "bench" / "profiles" / f"{profile}.toml").exists()
-
-
-@pytest.mark.parametrize("name", OLD_STUDY_TARGETS)
-def test_an_old_target_runs_its_study(name: str) -> None:
-    assert dry_run(name) == dry_run("study", f"NAME={name}")
 
 
 def test_an_unknown_study_is_refused_with_the_choices() -> None:

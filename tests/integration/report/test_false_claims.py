@@ -13,7 +13,7 @@ import pytest
 from click.testing import CliRunner
 from rich.console import Console
 
-import bench
+from bench import api
 from bench.cli import cli
 from bench.engines.simulate.run_trial import Simulate
 from bench.regress.oracle.theorem_check import check_trial
@@ -69,7 +69,7 @@ def town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Results]:
         draw_only(patch, "messages_by_n")
         code, said = run("run", "-a", ",".join(map(name, LIES)), *GRID, "-f", "none,leader-crash", "-o", "all")
         assert code == 1, said
-        yield bench.read("all")
+        yield api.read("all")
 
 
 def see(town: Results, lie: str) -> Results:

@@ -17,8 +17,9 @@ from matplotlib.lines import Line2D
 from matplotlib.text import Text
 
 from algorithms import ALGORITHMS
-from bench import BadInputError, api
+from bench import api
 from bench.engines.simulate.recording import record
+from bench.errors import BadInputError
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.html_report import build_report, list_figures, summary_table

@@ -6,7 +6,8 @@ from pathlib import Path
 import pytest
 
 from algorithms import ALGORITHMS
-from bench import BadInputError, api
+from bench import api
+from bench.errors import BadInputError
 from bench.report.data.load import load_results
 from bench.report.diff.notes import list_edited, note_conditions
 from bench.runs.code_version import list_built_in_files

@@ -6,9 +6,9 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from bench import BadInputError
 from bench._support.host.info import machine_fingerprints
 from bench.cli import cli
+from bench.errors import BadInputError
 from bench.regress import main as regress
 from bench.runs.start_or_resume import stable_host_name
 from bench.runs.storage.manifest import Machine

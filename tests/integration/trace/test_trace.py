@@ -13,11 +13,11 @@ import msgspec
 import pytest
 
 from algorithms.model import Position
-from bench import BadInputError
 from bench.cli import cli
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
+from bench.errors import BadInputError
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trace.diagram import Arrow, DiagramData, Mark, draw_space_time, make_diagram_data, plot_space_time
 from bench.trace.figure_style_and_save import save_figure

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from bench import BadInputError
+from bench.errors import BadInputError
 from bench.verify.explorer.search import NONTERMINATION
 from bench.verify.main import run_verify
 from bench.verify.options import VerifyOptions

@@ -6,9 +6,9 @@ from contextlib import nullcontext
 import pytest
 
 from algorithms import ALGORITHMS
-from bench import BadInputError
 from bench.cli import cli
 from bench.engines.base.validate_grid import uses_stable_storage
+from bench.errors import BadInputError
 from bench.runs.parse_options import known_names
 from bench.runs.single_trial import run_one
 from bench.trial.faults.catalogue import FAULTS

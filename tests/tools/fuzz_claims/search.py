@@ -10,8 +10,8 @@ from random import Random
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from bench import BadInputError
 from bench.commands.run import RunVerdict
+from bench.errors import BadInputError
 from bench.report.data.load import load_results
 from bench.report.data.measures import LATENCY, MESSAGES
 from bench.report.data.results import Results

@@ -17,8 +17,8 @@ import msgspec
 
 import algorithms.reelection
 from algorithms import ALGORITHMS
-from bench import BadInputError
 from bench._support.host.worker_pool import map_in_order
+from bench.errors import BadInputError
 from bench.regress import gate
 from bench.regress.baseline import algorithm_label, read_baseline
 from bench.regress.exact_checks import check_cases

@@ -12,8 +12,8 @@ from pathlib import Path
 import matplotlib as mpl
 from matplotlib.figure import Figure
 
-from bench import BadInputError
 from bench._support.text_tables import as_markdown, make_table
+from bench.errors import BadInputError
 from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY, save_figure
 from bench.trial.network.latency import seconds
 

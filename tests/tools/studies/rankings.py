@@ -77,7 +77,7 @@ def measure(grids: Sequence[Settings]) -> Results:
     settings = join_grids(grids, project=False)
     with TemporaryDirectory() as parent:
         folder = Path(parent) / "run"
-        run = start_run(settings, str(folder), "make rankings")
+        run = start_run(settings, str(folder), "make study NAME=rankings")
         for _ in sweep(run, settings, lambda _: None):
             pass
         run.close()

@@ -92,8 +92,5 @@ study-scale: .venv/installed # up to 4,000 processes; needs 8 GB of memory and a
 study-reaction: $(BIN)/playwright # how fast the page of live reacts; needs Chromium and an idle machine
 	$(BIN)/python -m tests.tools.studies.reaction $(ARGS)
 
-# These also work without `study`, as in `make ttl`
-SHORTCUTS := historic-bugs rankings ttl families scale raft-paper raft-libraries papers libraries endurance survivors perf
 STUDIES := $(shell sed -n 's/^study-\([a-z-]*\):.*/\1/p' $(STUDY_RULES))
-.PHONY: $(SHORTCUTS) $(addprefix study-,$(STUDIES))
-$(SHORTCUTS): %: study-%
+.PHONY: $(addprefix study-,$(STUDIES))

@@ -46,9 +46,8 @@ class NodeCommand(IntEnum):
     BEGIN = 5  # the measured interval begins
     TRUST = 6  # a node is back
     CUT = 7  # read the faults on the links from shared memory again
-    HEAL = 8  # the same; only older programs send it
-    SILENCE = 9  # stop heartbeats
-    CATCH_UP = 10  # handle all that became due during a pause
+    SILENCE = 8  # stop heartbeats
+    CATCH_UP = 9  # handle all that became due during a pause
 
 
 # Flags of a command

@@ -53,7 +53,7 @@ class Worker(SuspectingLoop):
                 self.note_crash(number, is_old=bool(flags & pipe_frames.RECOVERS))
             case NodeCommand.TRUST:
                 self.note_recovery(number)
-            case NodeCommand.CUT | NodeCommand.HEAL:
+            case NodeCommand.CUT:
                 self.read_network()
                 down = len(self.transport.links.down)
                 self.log(Record(records.PARTITIONED, value=down, time=self.clock()))

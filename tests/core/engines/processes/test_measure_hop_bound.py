@@ -6,7 +6,6 @@ from collections.abc import Iterator
 
 import pytest
 
-from bench import HarnessError
 from bench._support.host.info import machine
 from bench._support.host.node_capacity import RECORD_BYTES, SystemLimits, check_limits
 from bench.engines.processes import measure_hop_bound
@@ -14,6 +13,7 @@ from bench.engines.processes.collect.message_accounting import records_of
 from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.measure_hop_bound import BURST, measure_delta, measure_hop, round_up
+from bench.errors import HarnessError
 from bench.trial.scenario import Scenario
 
 

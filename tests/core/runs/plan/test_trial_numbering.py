@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from bench import BadInputError
 from bench.api import run
 from bench.engines.base.interface import Settings
+from bench.errors import BadInputError
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import choose_settings
 

@@ -6,8 +6,9 @@ import shutil
 
 import pytest
 
-from bench import BadInputError, api
+from bench import api
 from bench._support.escaping import pad_decimals
+from bench.errors import BadInputError
 from bench.report.export import export
 from bench.report.table.query import Question
 from bench.runs.storage.reader import check_readable, read_rows

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from bench import BadInputError
 from bench.cli import cli
+from bench.errors import BadInputError
 from bench.runs.storage.reader import read_rows
 from bench.trial.row import SCHEMA
 from tests.helpers.damaged_runs import WRITING, add_column, replace_cells

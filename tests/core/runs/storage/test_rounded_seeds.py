@@ -5,7 +5,7 @@ from shutil import copytree
 
 import pytest
 
-from bench import run
+from bench.api import run
 from bench.errors import ElectionBenchWarning
 from bench.report.data.load import load_results
 from bench.runs.storage.reader import read_rows

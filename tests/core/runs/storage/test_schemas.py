@@ -2,7 +2,7 @@
 
 import pytest
 
-import bench
+from bench import api
 from bench.report.data.load import load_results
 from bench.runs.storage.reader import read_events, read_kinds, read_manifest, read_rows, stored_events
 from bench.trial.row import SCHEMA
@@ -58,6 +58,6 @@ def test_a_summary_has_every_column_that_programs_may_use():
 
 def test_lists_keep_their_form_in_a_spreadsheet(tmp_path):
     """`1,2` would become a number there; `1, 2` stays text, and programs that split at commas read both."""
-    run = bench.run(algorithms="ring", nodes=2, trials=1, faults="none", engine="simulate", out=tmp_path / "run")
+    run = api.run(algorithms="ring", nodes=2, trials=1, faults="none", engine="simulate", out=tmp_path / "run")
     assert {*run.trials["ids"]} <= {"1,2", "2,1"}
     assert '"1, 2"' in (tmp_path / "run" / "trials.csv").read_text().replace("2, 1", "1, 2")

@@ -8,7 +8,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from bench import BadInputError
+from bench.errors import BadInputError
 from bench.runs.storage.reader import read_kinds, read_rows
 from bench.runs.storage.writer import Run
 from bench.trial.row import SCHEMA, KindCount

@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-import bench
+from bench import api
 from bench.runs.storage.csv_values import InvalidCellError, parse_cell
 from bench.runs.storage.reader import read_kinds, read_rows
 from bench.runs.storage.writer import Run
@@ -128,7 +128,7 @@ def test_half_a_line_of_a_killed_run_is_not_a_trial(stored, tmp_path):
 
 
 def test_a_run_is_also_found_by_a_file_in_it(stored):
-    whole = bench.read(stored).trials
+    whole = api.read(stored).trials
     for name in ("trials.csv", "manifest.json"):
-        assert bench.read(stored / name).trials.equals(whole)
+        assert api.read(stored / name).trials.equals(whole)
         assert "elected" in succeed("replay", str(stored / name), "0").stdout

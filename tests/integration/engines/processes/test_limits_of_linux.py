@@ -11,9 +11,9 @@ from pathlib import Path
 import psutil
 import pytest
 
-from bench import HarnessError
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.launcher_client import LauncherClient
+from bench.errors import HarnessError
 from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 from tests import ROOT

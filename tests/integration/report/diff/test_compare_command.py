@@ -10,8 +10,9 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from bench import BadInputError, api
+from bench import api
 from bench.cli import cli
+from bench.errors import BadInputError
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.diff.compare import compare_results, compare_runs

@@ -2,7 +2,7 @@
 
 import pytest
 
-import bench
+from bench import api
 from bench.report.data.load import load_results
 from bench.runs.storage.reader import read_rows
 from bench.trial.row import SCHEMA
@@ -21,7 +21,7 @@ def test_older_times_of_paused_leaders_are_not_shown(tmp_path):
     """Before schema 5 a paused node counted as leading."""
     run = tmp_path / "run"
     options = {"faults": "pause:leader,for=600ms", "detector": "heartbeat", "engine": "simulate", "trials": 1}
-    found = bench.run(algorithms="bully", nodes=3, out=run, **options)
+    found = api.run(algorithms="bully", nodes=3, out=run, **options)
     assert (found.trials["leaderless_s"] > 0).all()
     rows = (run / "trials.csv").read_text()
     assert rows.count(f"\n{SCHEMA},") == 1

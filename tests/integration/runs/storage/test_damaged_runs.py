@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from bench import BadInputError
+from bench.errors import BadInputError
 from tests.helpers.damaged_runs import WRITING, add_column, replace_cells
 from tests.helpers.damaged_runs import stored as stored
 from tests.helpers.in_process import invoke

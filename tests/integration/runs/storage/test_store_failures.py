@@ -12,7 +12,7 @@ from random import Random
 import msgspec
 import pytest
 
-from bench import BadInputError
+from bench.errors import BadInputError
 from bench.report.data.load import load_results
 from bench.report.html_report import summary_table
 from bench.runs.storage.reader import read_events, read_rows, stored_events

@@ -10,9 +10,8 @@ import msgspec
 import pytest
 
 import bench.services as services
-from bench import BadInputError
 from bench.engines.base.interface import Job, Settings
-from bench.errors import ElectionBenchWarning
+from bench.errors import BadInputError, ElectionBenchWarning
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.settings import make_settings, read_profile
 from bench.runs.stored_settings import options_of

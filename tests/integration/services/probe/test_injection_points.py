@@ -14,7 +14,7 @@ import election_bench
 import msgspec
 import pytest
 
-from bench import BadInputError
+from bench.errors import BadInputError
 from bench.services.infra.process_groups import wait_until
 from bench.services.infra.supervisor import TRIAL_VARIABLE
 from bench.services.probe.at_requests import inject
@@ -25,7 +25,6 @@ from bench.services.probe.at_requests.summary import format_coverage, format_lon
 from bench.services.probe.failover_measurements import Evidence, SkippedFault
 from bench.services.probe.fault_names import CLOCK_BACK, CLOCK_FORWARD, FAULTS, REQUEST_FAULTS
 from bench.services.probe.injection_points import (
-    OLD_TEMPLATES,
     TEMPLATES,
     InjectionPoint,
     RequestFault,
@@ -78,8 +77,6 @@ def test_a_moment_is_read_as_it_is_told(strike: str) -> None:
     assert parse_injection_point(moment.describe()) == moment
     row = InjectionPoint(strike, "leader", "GET", skips=2, then=moment)
     assert parse_injection_point(row.describe()) == row
-    old = OLD_TEMPLATES[strike].format(role="ending leader", request=moment.request)
-    assert parse_injection_point(old) == moment
 
 
 def test_what_names_no_moment_is_refused() -> None:

@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-import bench
+from bench import api
 from bench.runs.profiles import PROFILES
 from tests.helpers.commands import run_command
 from tests.tools.studies.raft_paper import PUBLISHED, draw_curves, write_tables
@@ -12,7 +12,7 @@ from tests.tools.studies.raft_paper import PUBLISHED, draw_curves, write_tables
 def test_a_short_run_of_the_profile_fills_both_tables(tmp_path: Path) -> None:
     profile = tmp_path / "short.toml"
     profile.write_text(re.sub(r"trials = \d+", "trials = 2", (PROFILES / "raft-paper.toml").read_text()))
-    bench.run(profile=str(profile), out=tmp_path / "run")
+    api.run(profile=str(profile), out=tmp_path / "run")
     curves, splits = (text.splitlines()[2:] for text in write_tables(tmp_path / "run").split("\n\n"))
     assert len(curves) == 2 * len(PUBLISHED)
     assert all("| 2 trials |" in line and "nan" not in line for line in curves[1::2])

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from bench import UnrepeatableWarning
 from bench.engines.simulate.run_trial import Simulate
+from bench.errors import UnrepeatableWarning
 from bench.trial.scenario import Scenario, find_algorithm
 from tests import ROOT
 from tests.helpers.commands import COMMAND

@@ -12,7 +12,7 @@ from algorithms.quorum.raft import Raft, Voted
 from algorithms.quorum.viewstamped import Viewstamped
 from algorithms.reelection import Reelection
 from algorithms.ring.chang_roberts import ChangRoberts
-from bench import BadInputError
+from bench.errors import BadInputError
 from bench.trial.events import Event
 from bench.trial.scenario import find_algorithm
 from bench.verify.counterexample import make_counterexample_log

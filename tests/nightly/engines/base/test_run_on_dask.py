@@ -20,9 +20,8 @@ from pathlib import Path
 import psutil
 import pytest
 
-from bench import BadInputError
 from bench.engines.base.run_on_dask import Cluster
-from bench.errors import HarnessError
+from bench.errors import BadInputError, HarnessError
 from bench.services.infra.netns import OUTSIDE, VirtualNetwork
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
