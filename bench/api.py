@@ -23,8 +23,8 @@ from bench.errors import BadInputError, ElectionBenchWarning, reading
 from bench.report.data.load import load_results
 from bench.report.data.measures import Compute
 from bench.report.data.results import Results
-from bench.report.html_report import list_figures
-from bench.report.notebook_html import format_notebook_html
+from bench.report.page.html_report import list_figures
+from bench.report.page.notebook_html import format_notebook_html
 from bench.report.plots.drawing.panel import Look
 from bench.report.plots.drawing.plain_figure import (
     choose_size,
@@ -36,11 +36,11 @@ from bench.report.plots.drawing.plain_figure import (
 from bench.report.plots.drawing.style import obeying_rc_params
 from bench.report.table.captions import describe_shortfalls
 from bench.report.table.query import Question, make_frame, query
-from bench.runs.labelled_properties import find_labelled
+from bench.runs.options.labelled_properties import find_labelled
+from bench.runs.options.python_objects import CLASSES, find_option, read_object
+from bench.runs.options.settings import choose_settings
 from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.time_budget import parse_time_budget
-from bench.runs.python_objects import CLASSES, find_option, read_object
-from bench.runs.settings import choose_settings
 from bench.runs.start_or_resume import start_run
 from bench.runs.storage.python_call import format_call
 from bench.runs.storage.reader import find_run

@@ -143,11 +143,11 @@ def run(  # noqa: PLR0913
     from bench._support.text_files import check_writable
     from bench.commands.progress import forecast
     from bench.commands.run import run_and_show
+    from bench.runs.options.settings import choose_settings
+    from bench.runs.options.stored_settings import check_resumed, settings_of
     from bench.runs.plan.time_budget import parse_time_budget
-    from bench.runs.settings import choose_settings
     from bench.runs.start_or_resume import resume_run, start_run
     from bench.runs.storage.reader import find_run, read_manifest, read_rows
-    from bench.runs.stored_settings import check_resumed, settings_of
     from bench.runs.sweep import join_cluster
 
     if mixed and not resume:
@@ -202,9 +202,9 @@ def replay(
     """
     from bench.commands.run import replay_and_show, run_and_show
     from bench.runs.engine_registry import check_local
+    from bench.runs.options.stored_settings import settings_of
     from bench.runs.start_or_resume import describe_source_changes, start_run, warn_of_corrections
     from bench.runs.storage.reader import find_run, read_manifest
-    from bench.runs.stored_settings import settings_of
 
     if trial is not None:
         sys.exit(

@@ -12,8 +12,8 @@ from algorithms.model import Bounds, Claims, Node
 from bench._support.text_tables import as_markdown, print_table
 from bench.runs.added_algorithms import load_added_or_warn, shorten_added
 from bench.runs.engine_registry import ENGINES, get_engine
+from bench.runs.options.profiles import PROFILES, list_profiles, read_profile
 from bench.runs.plan.value_sweep import expand_faults
-from bench.runs.profiles import PROFILES, list_profiles, read_profile
 from bench.trial.faults.catalogue import FAULTS, list_forms
 from bench.trial.faults.parser import parse_faults
 from bench.trial.resolve import find_algorithm

@@ -42,7 +42,7 @@ def complete_profiles(
     _context: click.Context, _option: click.Parameter, typed: str
 ) -> list[CompletionItem]:
     """Complete a built-in profile, or else the path of a file."""
-    from bench.runs.profiles import list_profiles
+    from bench.runs.options.profiles import list_profiles
 
     names = complete_last_word(typed, list_profiles())
     return [*map(CompletionItem, names)] or [CompletionItem(typed, type="file")]

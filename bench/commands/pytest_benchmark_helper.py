@@ -11,8 +11,8 @@ from bench.engines.base.interface import Job
 from bench.engines.simulate.undeclared_values import warn_of_changed_values
 from bench.errors import BadInputError, ElectionBenchWarning
 from bench.runs.engine_registry import get_engine
+from bench.runs.options.profiles import check_known
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.profiles import check_known
 from bench.runs.projection.find_costs import find_costs
 from bench.runs.single_trial import single_trial_settings
 from bench.trial.execution_record import EventKind

@@ -78,7 +78,7 @@ def report(  # noqa: PLR0913 (the options of the command)
     Example: election-bench report results/latest --against results/before
     """
     from bench.report.data.frames import check_memory
-    from bench.report.html_report import build_report
+    from bench.report.page.html_report import build_report
     from bench.runs.merge import store_joined
     from bench.runs.storage.reader import find_run
     from bench.runs.storage.writer import Run
@@ -164,9 +164,10 @@ def compare(
     """
     from bench._support.text_files import check_writable, escape_controls
     from bench._support.text_tables import console
-    from bench.report.diff.by_algorithm import describe_algorithms
-    from bench.report.diff.compare import compare_runs
-    from bench.report.diff.output import (
+    from bench.plotting.figure_style_and_save import save_figure
+    from bench.report.compare.by_algorithm import describe_algorithms
+    from bench.report.compare.compare import compare_runs
+    from bench.report.compare.output import (
         MAX_ROWS,
         changed_table,
         describe_changes,
@@ -176,7 +177,6 @@ def compare(
         plot_ratios_by_cell,
     )
     from bench.runs.storage.reader import find_run
-    from bench.trace.figure_style_and_save import save_figure
 
     path = Path(out) if out is not None else None
     if path is not None:

@@ -18,6 +18,7 @@ from bench.commands.progress import Progress, estimate_tail
 from bench.engines.base.clock import Clock
 from bench.engines.base.interface import Planned, Settings
 from bench.errors import HarnessError
+from bench.runs.past.stored_trials import describe_corrections
 from bench.runs.plan.time_budget import TimeBudget
 from bench.runs.run_warnings import RunWarnings, describe_failure, format_exclusions
 from bench.runs.single_trial import repeat_with_log, rerun_trial
@@ -25,7 +26,6 @@ from bench.runs.start_or_resume import describe_source_changes
 from bench.runs.storage.reader import read_manifest, read_rows, stored_events
 from bench.runs.storage.rerun_commands import format_replay, format_resume
 from bench.runs.storage.writer import Run
-from bench.runs.stored_trials import describe_corrections
 from bench.runs.sweep import store_projections, sweep
 from bench.trial.events import Log
 from bench.trial.row import Row, SystemTrial, Trial, list_cells
@@ -155,7 +155,7 @@ def run_and_show(  # noqa: PLR0913
     path, results = write_report(run, report, read=report or needs_table or bool(markdown))
     progress.close()
     if markdown and results:
-        from bench.report.markdown_summary import list_markdown_parts
+        from bench.report.text.markdown_summary import list_markdown_parts
 
         append_markdown(markdown, list_markdown_parts(results))
 
@@ -201,7 +201,7 @@ def write_report(run: Run, report: bool, read: bool) -> tuple[Path, "Results | N
     results = load_results(run.folder, compact=True)
     if not report:
         return rows, results
-    from bench.report.html_report import build_report
+    from bench.report.page.html_report import build_report
 
     path = build_report(results)
     # In seconds
@@ -222,7 +222,7 @@ def show_summary(  # noqa: PLR0913 (a switch for each part)
     if results is not None:
         from bench._support.text_tables import console, print_rows
         from bench.report.systems.text_table import LATE_ACTS, SYSTEM_COLUMNS, list_systems
-        from bench.report.terminal_summary import print_projections, summary_table
+        from bench.report.text.terminal_summary import print_projections, summary_table
 
         systems = list_systems(results)
         if systems:

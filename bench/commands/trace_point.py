@@ -19,13 +19,13 @@ from bench.report.data.points import (
 )
 from bench.run_options import name_flag
 from bench.runs.engine_registry import get_engine
+from bench.runs.options.settings import print_notes
+from bench.runs.options.stored_settings import list_untrusted
 from bench.runs.parse_options import parse_assignments, parse_names, split_words
-from bench.runs.settings import print_notes
+from bench.runs.past.stored_trials import describe_corrections
 from bench.runs.single_trial import read_trace, repeat_with_log
 from bench.runs.start_or_resume import describe_source_changes
 from bench.runs.storage.reader import read_manifest, read_rows, stored_events
-from bench.runs.stored_settings import list_untrusted
-from bench.runs.stored_trials import describe_corrections
 from bench.trace.print_or_export import show
 from bench.trial.algorithm_names import canonical_name, canonical_names
 from bench.trial.events import Log

@@ -11,10 +11,10 @@ from algorithms.formula import Formula, compile_formula
 from algorithms.model import Bounds, ascending
 from bench._support.stats import fit_line
 from bench.errors import BadInputError
+from bench.oracle.checked_simulation import CheckedSimulator
+from bench.oracle.theorem_check import claims_of, measure_graph
 from bench.regress.exact_cases import count_by_kind, make_case_scenario
 from bench.regress.measurements import ExactMeasurement
-from bench.regress.oracle.checked_simulation import CheckedSimulator
-from bench.regress.oracle.theorem_check import claims_of, measure_graph
 from bench.trial.execution_record import StopReason
 from bench.trial.network.graph_families import GRAPHS
 from bench.trial.network.topology import graphs_of

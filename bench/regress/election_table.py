@@ -8,13 +8,13 @@ from rich.table import Column, Table
 from bench._support.formula_finder import MIN_REGULAR_NODES, Spread, find_class, find_formula
 from bench._support.text_files import escape_controls
 from bench._support.text_tables import make_table
+from bench.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.baseline import TABLE_MARK, Entry, algorithm_label, count_entry
 from bench.regress.case_result import CaseResult
 from bench.regress.exact_cases import WorstFound
 from bench.regress.exact_checks import COUNTED_PERIODS, HEARTBEATS_CASE
 from bench.regress.judge import judge_case
 from bench.regress.measurements import ExactMeasurement, Measurement, Trials
-from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.sampled.cases import SAMPLED_DELTA, parse_case_name
 from bench.regress.sampled.grid import SERIES_SIZES
 from bench.regress.sampled.mean_comparison import format_apart, format_fraction

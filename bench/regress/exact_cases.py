@@ -12,8 +12,8 @@ import msgspec
 
 from algorithms.parameter import declared_properties
 from bench.engines.extremes.search import Election
-from bench.regress.oracle.property_values import Pattern, draw_properties
-from bench.regress.oracle.theorem_check import (
+from bench.oracle.property_values import Pattern, draw_properties
+from bench.oracle.theorem_check import (
     arrangement_of,
     claims_of,
     delta_of,

@@ -17,19 +17,10 @@ from msgspec.structs import replace
 from algorithms import ALGORITHMS
 from algorithms.model import Bounds
 from algorithms.parameter import declared_properties
-from bench.regress.exact_cases import (
-    CASE_SIZES,
-    SEED,
-    count_by_kind,
-    increase_over_theorem,
-    make_case_scenario,
-    make_cases,
-)
-from bench.regress.measurements import ExactMeasurement
-from bench.regress.oracle.checked_simulation import RUNAWAY_EVENTS, CheckedSimulator, replay_command
-from bench.regress.oracle.lease_trials import find_split_brain
-from bench.regress.oracle.property_values import Pattern, draw_properties
-from bench.regress.oracle.theorem_check import (
+from bench.oracle.checked_simulation import RUNAWAY_EVENTS, CheckedSimulator, replay_command
+from bench.oracle.lease_trials import find_split_brain
+from bench.oracle.property_values import Pattern, draw_properties
+from bench.oracle.theorem_check import (
     arrangement_of,
     check_trial,
     claims_of,
@@ -39,6 +30,15 @@ from bench.regress.oracle.theorem_check import (
     sends_only_heartbeats,
     variants,
 )
+from bench.regress.exact_cases import (
+    CASE_SIZES,
+    SEED,
+    count_by_kind,
+    increase_over_theorem,
+    make_case_scenario,
+    make_cases,
+)
+from bench.regress.measurements import ExactMeasurement
 from bench.regress.sampled.cases import SampledCase, format_case_parameters
 from bench.regress.sampled.mean_comparison import format_apart
 from bench.regress.sampled.new_samples import MAX_ENDLESS_TRIALS

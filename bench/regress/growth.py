@@ -9,9 +9,9 @@ import msgspec
 from bench._support.formula_finder import MIN_SIZES, Spread, describe_counts
 from bench._support.stats import fit_line, student_t_critical
 from bench._support.text_tables import console, make_table
+from bench.oracle.theorem_check import claims_of
 from bench.regress.case_result import CaseResult
 from bench.regress.measurements import ExactMeasurement
-from bench.regress.oracle.theorem_check import claims_of
 from bench.trial.scenario import find_algorithm
 
 Series = dict[int, CaseResult]  # by the number of live nodes

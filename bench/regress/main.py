@@ -15,7 +15,9 @@ import click
 from algorithms import ALGORITHMS
 from bench._support.text_files import check_reachable, check_writable, escape_controls
 from bench._support.verdict import Verdict
+from bench._support.verdict_output import conclude, note_missing_parity
 from bench.errors import BadInputError
+from bench.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.baseline import (
     BASELINE,
     Baseline,
@@ -28,7 +30,6 @@ from bench.regress.case_result import CaseResult
 from bench.regress.complexity_limits import Budget, list_unchecked_classes, parse_budget
 from bench.regress.gate import find_missing_cases, run_gate, stored_worst_cases
 from bench.regress.judge import accept_failures
-from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.output import (
     FAILING,
     case_as_json,
@@ -51,7 +52,6 @@ from bench.regress.output import (
 )
 from bench.regress.renewal import Renewal, renew_entries
 from bench.regress.show_side_by_side import format_side_by_side
-from bench.regress.verdict_output import conclude, note_missing_parity
 from bench.runs.added_algorithms import load_added
 from bench.runs.engine_registry import load_algorithms
 from bench.runs.parse_options import read_algorithms

@@ -11,12 +11,12 @@ from msgspec.structs import replace
 
 from bench._support.progress_clock import count_progress
 from bench.engines.processes.launcher_client import LauncherClient
+from bench.oracle.stalls import StalledError, run_watched
+from bench.oracle.theorem_check import check_trial, delta_of
 from bench.regress.case_result import CaseResult
 from bench.regress.exact_cases import count_by_kind
 from bench.regress.judge import judge_case
 from bench.regress.measurements import ExactMeasurement
-from bench.regress.oracle.stalls import StalledError, run_watched
-from bench.regress.oracle.theorem_check import check_trial, delta_of
 from bench.trial.scenario import Scenario
 
 PROCESS_HORIZON = 10.0  # seconds: a healthy trial takes a tenth of it

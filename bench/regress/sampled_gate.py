@@ -7,6 +7,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from algorithms import ALGORITHMS
+from bench.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.added_cases import would_have_run
 from bench.regress.baseline import Entry, Identity, algorithm_label, has_old_rules, identity_of
 from bench.regress.case_result import CaseResult
@@ -14,7 +15,6 @@ from bench.regress.exact_cases import LARGE_SIZES as EXACT_LARGE_SIZES
 from bench.regress.exact_cases import is_exact_case, make_case_scenario
 from bench.regress.judge import judge_case
 from bench.regress.measurements import LeftOutCase, SampledMeasurement, Trials
-from bench.regress.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.sampled.cases import (
     HEARTBEATS,
     SampledCase,

@@ -18,6 +18,8 @@ from bench.engines.extremes.search import (
     count_messages,
     max_useful_messages,
 )
+from bench.oracle.checked_simulation import replay_command
+from bench.oracle.theorem_check import claims_of, measure_graph, sends_only_heartbeats
 from bench.regress.complexity_limits import (
     SCALING_SIZES,
     Budget,
@@ -31,8 +33,6 @@ from bench.regress.complexity_limits import (
 from bench.regress.exact_cases import WorstFound, make_case_scenario
 from bench.regress.exact_checks import compare_with_bounds
 from bench.regress.measurements import ExactMeasurement, WorstMeasurement
-from bench.regress.oracle.checked_simulation import replay_command
-from bench.regress.oracle.theorem_check import claims_of, measure_graph, sends_only_heartbeats
 from bench.regress.sampled.stored_samples import choose_message_limit
 from bench.trial.scenario import Scenario, find_algorithm, is_program
 

@@ -1,3 +1,3 @@
 """Step 4: stored rows become plots, tables and an HTML report. Nothing here runs an election."""
 
-import bench.trace  # noqa: F401  # it makes matplotlib loadable in any notebook
+import bench.plotting  # noqa: F401  # it makes matplotlib loadable in any notebook

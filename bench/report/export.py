@@ -11,8 +11,9 @@ from bench._support.atomic_write import replace_file
 from bench._support.escaping import escape_markdown
 from bench._support.text_files import check_writable
 from bench.errors import BadInputError
+from bench.plotting.figure_style_and_save import save_figure
+from bench.plotting.missing_glyphs import collect_missing_glyphs
 from bench.report.data.load import load_results
-from bench.report.markdown_summary import format_grid
 from bench.report.plots.drawing.layout import PANEL, ReportFigure, Size, make_figure
 from bench.report.plots.drawing.page_figure import MAX_PANELS, plot_table, split_by_topology
 from bench.report.plots.drawing.panel import Look
@@ -25,14 +26,13 @@ from bench.report.plots.drawing.plain_figure import (
 from bench.report.plots.drawing.style import in_report_style, obeying_rc_params
 from bench.report.plots.latex import list_axis_tables
 from bench.report.plots.paper import COLUMN_STYLE
-from bench.report.summary_csv import format_csv
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.captions import format_caption, format_subtitle, format_whole_caption
 from bench.report.table.grids import make_axis_grid
 from bench.report.table.query import CDF, Question, make_frame, query
 from bench.report.table.questions import drop_single_values
-from bench.trace.figure_style_and_save import save_figure
-from bench.trace.missing_glyphs import collect_missing_glyphs
+from bench.report.text.markdown_summary import format_grid
+from bench.report.text.summary_csv import format_csv
 from bench.trial.faults.spec import read_fault
 
 PLOT_SUFFIXES = (".pdf", ".svg", ".png")

@@ -15,11 +15,11 @@ from msgspec.structs import replace
 from bench._support.plural import pluralize
 from bench.engines.base.interface import Settings
 from bench.errors import ElectionBenchWarning
-from bench.runs.corrected_cells import CellTrial, find_outdated, read_cell_row
 from bench.runs.engine_registry import get_engine
+from bench.runs.past.corrected_cells import CellTrial, find_outdated, read_cell_row
+from bench.runs.past.stored_trials import TrialReader
 from bench.runs.row_conditions import format_condition, name_initiator
 from bench.runs.storage.manifest import Manifest
-from bench.runs.stored_trials import TrialReader
 from bench.trial.corrections import CORRECTIONS
 from bench.trial.ids_initiators_seed import NAMED_INITIATORS
 from bench.trial.row import GRID_COLUMNS, OPTION_COLUMNS, Row, SystemTrial, Trial, list_cells

@@ -11,20 +11,25 @@ from bench._support.shell_commands import format_command
 from bench.engines.base.interface import Job, Settings
 from bench.engines.base.node_state_history import replay_states
 from bench.errors import BadInputError
-from bench.runs.choose_clocks import choose_clocks, list_clock_notes
 from bench.runs.engine_registry import get_engine
-from bench.runs.graph_checks import check_against_graphs
+from bench.runs.options.choose_clocks import choose_clocks, list_clock_notes
+from bench.runs.options.graph_checks import check_against_graphs
+from bench.runs.options.profile_grids import find_grid_of_fault, list_own_conditions
+from bench.runs.options.profiles import read_profile, select_grid
+from bench.runs.options.python_objects import register_objects
+from bench.runs.options.settings import (
+    complete_options,
+    make_settings,
+    print_notes,
+    share_properties,
+)
+from bench.runs.options.stored_settings import settings_of
 from bench.runs.parse_options import OPTIONS, split_words
 from bench.runs.plan.trial_numbering import Schedule, add_conditions
 from bench.runs.plan.value_sweep import expand_options
-from bench.runs.profile_grids import find_grid_of_fault, list_own_conditions
-from bench.runs.profiles import read_profile, select_grid
-from bench.runs.python_objects import register_objects
 from bench.runs.run_warnings import explain_horizon
-from bench.runs.settings import complete_options, make_settings, print_notes, share_properties
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import read_events, read_manifest, read_rows, stored_events
-from bench.runs.stored_settings import settings_of
 from bench.trial.events import Log
 from bench.trial.failure_detector import split_detectors
 from bench.trial.faults.spec import read_fault

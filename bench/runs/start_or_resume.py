@@ -19,12 +19,12 @@ from bench.engines.extremes.searched_ids import list_searched
 from bench.errors import BadInputError, __version__
 from bench.runs.code_version import CodeVersion
 from bench.runs.engine_registry import get_engine
+from bench.runs.past.stored_trials import describe_corrections
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.projection.find_costs import find_costs
 from bench.runs.storage.manifest import Earlier, Machine, Manifest
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.writer import Run
-from bench.runs.stored_trials import describe_corrections
 from bench.trial.labels import (
     declared_labels,
     declared_needs,

@@ -1,5 +1,3 @@
 """The `trace` and `replay` commands: show one election as text, diagram, GIF or HTML player."""
 
-from bench._support.matplotlib_backend import tolerate_missing_backend
-
-tolerate_missing_backend()
+import bench.plotting  # noqa: F401  # it makes matplotlib loadable in any notebook

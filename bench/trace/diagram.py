@@ -18,6 +18,7 @@ from matplotlib.patches import Patch, Rectangle
 from matplotlib.patheffects import withStroke
 
 from algorithms.model import Position
+from bench.plotting.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.trace.diagram_layout import (
     MARK_TEXTS,
     Arrow,
@@ -26,7 +27,6 @@ from bench.trace.diagram_layout import (
     clamp,
     make_diagram_data,
 )
-from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.trial.events import Log, Span
 
 

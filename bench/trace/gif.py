@@ -16,8 +16,8 @@ from matplotlib.text import Text
 from PIL import Image
 
 from algorithms.model import Id
+from bench.plotting.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.trace.diagram import CRASH_COLOUR, INK, KIND_COLOURS
-from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.trace.playback import make_playback
 from bench.trace.playback_schema import Flight, Playback, PlaybackStep
 from bench.trial.events import Log

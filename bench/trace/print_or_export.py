@@ -114,8 +114,8 @@ def save(log: Log, out: Path) -> None:
             case ".log":
                 data = format_shiviz(log).encode()
             case _:
+                from bench.plotting.figure_style_and_save import save_figure
                 from bench.trace.diagram import plot_space_time
-                from bench.trace.figure_style_and_save import save_figure
 
                 save_figure(plot_space_time(log), out)
                 return

@@ -13,7 +13,7 @@ import msgspec
 from bench.engines.base.interface import Settings
 from bench.engines.base.validate_grid import check_start
 from bench.errors import AlgorithmError, BadInputError
-from bench.runs.grids import build_grids
+from bench.runs.options.grids import build_grids
 from bench.runs.parse_options import parse_options
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.reader import read_rows

@@ -98,8 +98,8 @@ def write_report(
     experiment: Experiment, found: Candidate | None, conditions: str
 ) -> tuple[Path, Path]:
     """Write the trade-off plot and the run's ordinary report, and return their paths."""
-    from bench.report.html_report import build_report
-    from bench.trace.figure_style_and_save import save_figure
+    from bench.plotting.figure_style_and_save import save_figure
+    from bench.report.page.html_report import build_report
     from bench.tune.plot import plot_tradeoff
 
     figure = plot_tradeoff(experiment.candidates, found, experiment.options, conditions)

@@ -10,9 +10,9 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import LogLocator, NullFormatter
 
+from bench.plotting.figure_style_and_save import FIGURE_STYLE
 from bench.report.plots.drawing.layout import make_figure
 from bench.report.plots.drawing.style import COLOURS
-from bench.trace.figure_style_and_save import FIGURE_STYLE
 from bench.tune.estimates import Candidate
 from bench.tune.options import TuneOptions
 from bench.tune.units import format_setting

@@ -14,10 +14,10 @@ from algorithms.model import Id
 from algorithms.parameter import declared_properties
 from bench._support.plural import pluralize
 from bench._support.verdict import Decision
+from bench._support.verdict_output import conclude
 from bench.engines.extremes.searched_ids import arrange_ids
 from bench.errors import reading
-from bench.regress.oracle.checked_simulation import DECLARE_IDS
-from bench.regress.verdict_output import conclude
+from bench.oracle.checked_simulation import DECLARE_IDS
 from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.scenario import find_algorithm
 from bench.trial.undeclared_knowledge import add_knowledge_hint

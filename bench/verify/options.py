@@ -15,7 +15,7 @@ from bench._support.shell_commands import format_command
 from bench.engines.base.grid_properties import check_names
 from bench.engines.base.validate_grid import name_option, undetectable_crash_reason
 from bench.errors import BadInputError, reading
-from bench.regress.oracle.property_values import rank_ids
+from bench.oracle.property_values import rank_ids
 from bench.runs.engine_registry import load_algorithms
 from bench.runs.parse_options import (
     collect_parameters,

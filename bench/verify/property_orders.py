@@ -9,7 +9,7 @@ from itertools import product
 from msgspec.structs import replace
 
 from algorithms.parameter import declared_properties
-from bench.regress.oracle.property_values import scale_levels
+from bench.oracle.property_values import scale_levels
 from bench.trial.properties import Values, match_attributes, parse_properties
 from bench.trial.resolve import find_algorithm
 from bench.verify.options import VerifyOptions

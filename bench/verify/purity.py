@@ -14,15 +14,15 @@ from typing import Any
 
 import bench._support.import_path as standard
 from algorithms.model import Node
-from bench.regress.oracle.checked_simulation import (
+from bench.oracle.checked_simulation import (
     RUNAWAY_EVENTS,
     CheckedSimulation,
     RunawayError,
     blame_algorithm,
     raise_nonconforming,
 )
-from bench.regress.oracle.random_scenarios import draw_scenarios
-from bench.regress.oracle.theorem_check import Runner, measure_trial
+from bench.oracle.random_scenarios import draw_scenarios
+from bench.oracle.theorem_check import Runner, measure_trial
 from bench.trial.execution_record import Execution
 from bench.trial.guards.detect_nondeterminism import seed_rngs
 from bench.trial.guards.forbid_shared_state import SHARED_STATE_HINT

@@ -10,7 +10,7 @@ from itertools import combinations
 from msgspec.structs import replace
 
 from algorithms.model import Id
-from bench.regress.oracle.random_scenarios import count_planned_crashes
+from bench.oracle.random_scenarios import count_planned_crashes
 from bench.trial.network.topology import graphs_of
 from bench.trial.properties import format_properties
 from bench.trial.scenario import Scenario

@@ -12,9 +12,9 @@ from typing import NamedTuple
 
 import msgspec
 
-from bench.regress.oracle.checked_simulation import CheckedSimulator, replay_command
-from bench.regress.oracle.lease_trials import find_split_brain
-from bench.regress.oracle.theorem_check import measure_trial
+from bench.oracle.checked_simulation import CheckedSimulator, replay_command
+from bench.oracle.lease_trials import find_split_brain
+from bench.oracle.theorem_check import measure_trial
 from bench.trial.execution_record import StopReason
 from bench.trial.faults.parser import parse_joined
 from bench.trial.judge_election import may_fail

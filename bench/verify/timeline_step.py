@@ -12,7 +12,7 @@ from bench._support.verdict import Decision
 from bench.engines.base.node_state_history import replay_states
 from bench.engines.simulate.engine import SimulateEngine
 from bench.errors import ElectionBenchError
-from bench.regress.oracle.checked_simulation import replay_command
+from bench.oracle.checked_simulation import replay_command
 from bench.trial.execution_record import Execution, StopReason
 from bench.trial.limits import MAX_IN_FLIGHT
 from bench.trial.scenario import find_variant

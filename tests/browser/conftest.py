@@ -61,7 +61,7 @@ class Reports(dict[str, Path]):
         self.small_bench = small_bench
 
     def __missing__(self, run: str) -> Path:
-        from bench.report.html_report import build_report
+        from bench.report.page.html_report import build_report
 
         source = self.small_bench if run == "small_bench" else ROOT / "results" / run
         copy = Path(shutil.copytree(source, self.folder / run))

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from bench import api
-from bench.report.html_report import build_report
+from bench.report.page.html_report import build_report
 from tests.browser.readable import find_unreadable
 from tests.browser.report_page import SCREENS, open_page, texts
 from tests.browser.report_page import page as page

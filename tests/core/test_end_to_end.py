@@ -7,7 +7,7 @@ from statistics import median
 
 import pytest
 
-from bench.report.html_report import build_report
+from bench.report.page.html_report import build_report
 from tests.helpers.commands import bench
 from tests.helpers.projects import CALLER
 from tests.helpers.run_rows import rows

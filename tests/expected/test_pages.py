@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from bench import api
+from bench.plotting.figure_style_and_save import format_svg
 from bench.report.data.load import load_results
-from bench.trace.figure_style_and_save import format_svg
 from tests import ROOT
 from tests.conftest import Expect
 from tests.helpers.manual import CATALOGUES

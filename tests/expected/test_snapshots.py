@@ -6,13 +6,13 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
+from bench.report.compare.compare import compare_results
+from bench.report.compare.output import format_markdown
 from bench.report.data.load import load_results
-from bench.report.diff.compare import compare_results
-from bench.report.diff.output import format_markdown
 from bench.report.plots.latex import caption_figure, format_figure, list_algorithm_tables
 from bench.report.plots.paper import tabulate_fault
 from bench.report.plots.render import list_figures
-from bench.report.terminal_summary import summary_table
+from bench.report.text.terminal_summary import summary_table
 from tests.conftest import Expect
 from tests.helpers.fake_runs import PAUSE, grid, make_trial, noticed, read
 from tests.helpers.projected_run import projected_run

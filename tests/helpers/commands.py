@@ -27,7 +27,7 @@ PRELOADED = [
     "bench.commands.run",
     "bench.engines.processes.engine",
     "bench.engines.simulate.engine",
-    "bench.report.html_report",
+    "bench.report.page.html_report",
     "bench.services.harness.systems_engine",
     "bench.verify.conformance.main",
     "tests.helpers.commands",

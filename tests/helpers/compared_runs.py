@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pandas as pd
 
-from bench.report.diff.samples import compare_measure
+from bench.report.compare.samples import compare_measure
 from tests.helpers.written_runs import run_of, trials
 
 # Eight values with the median 1, and so close together that any factor separates two samples

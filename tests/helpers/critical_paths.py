@@ -3,8 +3,8 @@
 from collections import Counter
 
 from bench.runs.engine_registry import get_engine
+from bench.runs.options.settings import choose_settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import choose_settings
 
 USUAL = {"engine": "simulate", "nodes": 5, "faults": "none", "trials": 1, "latency": "20ms", "delta": "50ms"}
 

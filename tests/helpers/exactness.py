@@ -6,8 +6,8 @@ import msgspec
 
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
-from bench.regress.oracle import random_scenarios as scenarios
-from bench.regress.oracle.theorem_check import check_trial
+from bench.oracle import random_scenarios as scenarios
+from bench.oracle.theorem_check import check_trial
 from bench.trial.scenario import Scenario
 from tests.conftest import SILENT
 

@@ -3,7 +3,7 @@
 import election_bench as eb
 import pytest
 
-from bench.report.text_blocks import list_blocks
+from bench.report.text.text_blocks import list_blocks
 
 SIMULATED = {"engine": "simulate", "faults": "none", "algorithms": "flood_max,bully,raft"}
 

@@ -7,7 +7,7 @@ from bench.engines.base.run_on_dask import Cluster
 from bench.engines.hosts.host_pool import HostPool
 from bench.engines.hosts.remote_host import start_hosts
 from bench.engines.hosts.round_trips import ECHO
-from bench.regress.oracle.theorem_check import compare_with_theory
+from bench.oracle.theorem_check import compare_with_theory
 from bench.trial.measure_row import make_row
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario

@@ -10,7 +10,7 @@ TIERS = ("core", "integration", "nightly")
 # The jobs of .github/workflows/nightly.yml, each with its paths within a tier. The longest match counts
 AREAS = {
     "browser": ["browser"],
-    "compare": ["report/diff"],
+    "compare": ["report/compare"],
     "conformance": ["verify/test_broken.py", "verify/test_conformance.py", "verify/test_model_checks.py"],
     "engines": ["_support", "algorithms", "engines", "trial"],
     "explorer": ["verify/explorer"],

@@ -4,8 +4,8 @@ from typing import Any, NamedTuple
 
 from bench._support.host.platforms import IS_LINUX
 from bench.errors import BadInputError
+from bench.runs.options.settings import make_settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings
 from bench.trial.faults.planner import make_plan
 from tests.helpers.option_values import OPTION_VALUES
 

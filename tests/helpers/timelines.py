@@ -9,7 +9,7 @@ from bench.engines.processes.collect.merge_logs import merge_events
 from bench.engines.processes.testbed import Testbed
 from bench.engines.simulate.engine import SimulateEngine
 from bench.engines.simulate.recording import record
-from bench.runs.settings import make_settings
+from bench.runs.options.settings import make_settings
 from bench.trial.events import Event
 from bench.trial.execution_record import FOREVER, EventKind, Execution, FiredFault
 from bench.trial.measure_row import make_row

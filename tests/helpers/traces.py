@@ -7,7 +7,7 @@ from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.collect.merge_logs import merge_events
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
-from bench.runs.settings import make_settings
+from bench.runs.options.settings import make_settings
 from bench.trial.events import Log, make_log
 from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario

@@ -2,8 +2,8 @@
 
 from bench.engines.processes.collect.build_execution import read_observation
 from bench.runs.engine_registry import get_engine
+from bench.runs.options.settings import choose_settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import choose_settings
 from bench.trial.measure_row import make_row
 
 STEP_NS = 50  # in place of the CPU time

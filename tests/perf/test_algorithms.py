@@ -16,8 +16,8 @@ from algorithms.model import NEXT, PREVIOUS, View
 from algorithms.ring.chang_roberts import ChangRoberts, Election
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.simulate.run_trial import Simulate
+from bench.runs.options.profiles import read_profile
 from bench.runs.parse_options import read_algorithms
-from bench.runs.profiles import read_profile
 from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 

@@ -33,9 +33,15 @@ def test_a_run_without_a_report_loads_no_library_of_reports(tmp_path: Path) -> N
     told = subprocess.run(command, capture_output=True, text=True, check=True, cwd=ROOT).stderr
     loaded = {line.rpartition("|")[2].strip() for line in told.splitlines()}
     assert "bench.runs.sweep" in loaded
-    assert not {"pandas", "numpy", "matplotlib", "scipy", "rich", "jinja2", "bench.report.html_report"}.intersection(
-        loaded
-    )
+    assert not {
+        "pandas",
+        "numpy",
+        "matplotlib",
+        "scipy",
+        "rich",
+        "jinja2",
+        "bench.report.page.html_report",
+    }.intersection(loaded)
 
 
 def test_nodes_are_forked_after_their_bytecode_is_specialised() -> None:

@@ -23,9 +23,9 @@ from bench._support.git import call_git
 from bench.regress.baseline import algorithm_label, read_baseline
 from bench.regress.sampled_gate import baseline_samples
 from bench.runs.code_version import list_built_in_files
+from bench.runs.past.stored_trials import TrialReader
 from bench.runs.repeated_trials import RUN_SPECIFIC_COLUMNS
 from bench.runs.storage.reader import read_manifest, read_rows
-from bench.runs.stored_trials import TrialReader
 from bench.trial.corrections import CORRECTIONS, list_corrections
 from bench.trial.loader.checksums import hash_file
 from bench.trial.loader.equivalent_code import TABLE, FileVersion, read_versions

@@ -37,7 +37,7 @@ PARTS = {
         [f"trial/test_{name}.py" for name in ("columns", "row", "execution_record", "availability")],
     ),
     "data": Part(["bench/report/data/*.py"], ["report/data/test_*.py"]),
-    "diff": Part(["bench/report/diff/*.py"], ["report/diff/test_*.py"]),
+    "compare": Part(["bench/report/compare/*.py"], ["report/compare/test_*.py"]),
 }
 # A string is mutated once, not also to upper and to lower case. pytest's plugins would cost more than the tests
 SETTINGS = """[mutmut]

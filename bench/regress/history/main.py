@@ -13,6 +13,7 @@ from bench._support.git import has_uncommitted, is_shallow_boundary
 from bench._support.plural import pluralize
 from bench._support.text_files import check_writable, escape_controls
 from bench._support.text_tables import as_markdown, print_table
+from bench._support.verdict_output import conclude
 from bench.errors import BadInputError
 from bench.regress.checkout import CannotRunError, Tracked, temporary_checkout, track
 from bench.regress.complexity_limits import parse_budget
@@ -28,7 +29,6 @@ from bench.regress.history.output import (
     tabulate,
 )
 from bench.regress.main import read_names
-from bench.regress.verdict_output import conclude
 
 PLOT_SUFFIXES = (".svg", ".png", ".pdf")
 
@@ -130,7 +130,7 @@ def list_gaps(tracked: Tracked, commits: Sequence[Commit], steps: Sequence[Step]
 
 
 def write_plot(path: Path, steps: Sequence[Step], algorithm: str) -> None:
+    from bench.plotting.figure_style_and_save import save_figure
     from bench.regress.history.plot import draw_history  # matplotlib is slow to import
-    from bench.trace.figure_style_and_save import save_figure
 
     save_figure(draw_history(steps, algorithm), path)

@@ -7,10 +7,10 @@ import matplotlib as mpl
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
+from bench.plotting.figure_style_and_save import FIGURE_STYLE
 from bench.regress.history.measure import COLUMNS, Change, Step
 from bench.regress.history.output import CAPTION, find_first_worse
 from bench.report.plots.drawing.style import COLOURS, MARKERS
-from bench.trace.figure_style_and_save import FIGURE_STYLE
 
 MAX_TICKS = 25
 

@@ -11,8 +11,8 @@ from typing import Any, NamedTuple, TypeVar
 import msgspec
 
 from algorithms.model import Id, Periodic, ascending
-from bench.regress.oracle.checked_simulation import RUNAWAY_EVENTS
-from bench.regress.oracle.property_values import Pattern, draw_properties
+from bench.oracle.checked_simulation import RUNAWAY_EVENTS
+from bench.oracle.property_values import Pattern, draw_properties
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import parse_joined
 from bench.trial.faults.plan import ANY_KIND

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from itertools import chain
 
 from bench._support.shell_commands import format_command
-from bench.regress.oracle.checked_simulation import replay_command
+from bench.oracle.checked_simulation import replay_command
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.message_attribution import (
     DEADLOCK,

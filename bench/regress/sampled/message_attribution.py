@@ -8,7 +8,7 @@ from typing import Any
 from algorithms.effects import Effect, Send
 from algorithms.model import Key, Message, Node, Port, Position
 from bench.engines.simulate.state import ON_NEWS, ON_START, ON_SUSPECT, ON_TIMEOUT, ON_TRUST
-from bench.regress.oracle.checked_simulation import CheckedSimulation
+from bench.oracle.checked_simulation import CheckedSimulation
 from bench.regress.sampled.payload import PAYLOAD, encode_payload
 from bench.trial.availability import ends_in_deadlock, measure_availability, measure_uptime
 from bench.trial.execution_record import COMPLETE, StopReason, TrialVerdict

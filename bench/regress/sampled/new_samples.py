@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from bench.regress.oracle.checked_simulation import DECLARE_IDS
+from bench.oracle.checked_simulation import DECLARE_IDS
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import MAX_EXPENSIVE_NODES
 from bench.regress.sampled.samples import (

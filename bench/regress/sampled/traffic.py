@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from bench.regress.oracle.theorem_check import sends_only_heartbeats
+from bench.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.sampled.cases import SAMPLED_DELTA, SampledCase, list_periodic_kinds
 from bench.regress.sampled.grid import add_window
 from bench.regress.sampled.mean_comparison import (

@@ -11,7 +11,7 @@ import pandas as pd
 from bench.report.data.condition_columns import USUAL_CONDITIONS, read_conditions
 from bench.report.data.grouping import has_heartbeats, mark_delayed, mark_measured
 from bench.run_options import CONDITION_OPTIONS
-from bench.runs.corrected_cells import name_fault
+from bench.runs.past.corrected_cells import name_fault
 from bench.trial.failure_detector import DIRECT, read_detector_parameters
 from bench.trial.parameter_units import join_parameters, normalize_parameters
 

@@ -8,15 +8,15 @@ import numpy as np
 import pandas as pd
 
 from bench.report.data.grouping import CELL_COLUMNS
-from bench.runs.corrected_cells import (
+from bench.runs.past.corrected_cells import (
     CELL_TRIAL_COLUMNS,
     CellTrial,
     find_outdated,
     name_fault,
     read_cell_trial,
 )
+from bench.runs.past.stored_trials import TrialReader, list_old_settings
 from bench.runs.storage.manifest import Manifest
-from bench.runs.stored_trials import TrialReader, list_old_settings
 from bench.trial.corrections import CORRECTIONS, Correction, OldSetting
 
 

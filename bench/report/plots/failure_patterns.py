@@ -14,6 +14,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Rectangle
 
 from bench._support.plural import pluralize
+from bench.plotting.figure_style_and_save import GREY
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
@@ -42,7 +43,6 @@ from bench.report.table.pattern_cells import (
 )
 from bench.report.table.pattern_grids import explain_gap
 from bench.report.table.patterns import Pattern, PatternChart, make_pattern_chart
-from bench.trace.figure_style_and_save import GREY
 
 TEXT_SIZE = 9.3  # points
 PAGE_WIDTH = 10.7  # inches, like the next eight

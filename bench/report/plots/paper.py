@@ -16,6 +16,8 @@ import pandas as pd
 from matplotlib.figure import Figure
 
 from bench._support.atomic_write import make_folder, replace_file
+from bench.plotting.figure_style_and_save import FIGURE_STYLE, save_figure
+from bench.plotting.missing_glyphs import collect_missing_glyphs
 from bench.report.data.figure_subsets import select_by_size
 from bench.report.data.measures import FAILOVER, LATENCY, MESSAGES, TIME, Measure
 from bench.report.data.results import Results
@@ -38,8 +40,6 @@ from bench.report.plots.paper_versions import Excerpt, list_paper_versions
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.questions import list_size_tables, list_sweep_tables, tabulate_by_size
 from bench.report.table.system_cells import list_system_cells
-from bench.trace.figure_style_and_save import FIGURE_STYLE, save_figure
-from bench.trace.missing_glyphs import collect_missing_glyphs
 from bench.trial.faults.spec import read_fault
 
 WIDTH = 3.33  # inches: a column of ACM; one of IEEE has 3.5

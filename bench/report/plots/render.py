@@ -13,6 +13,7 @@ from matplotlib.figure import Figure
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.host.fork import is_fork_safe
 from bench._support.host.worker_pool import worker_main
+from bench.plotting.figure_style_and_save import format_svg, save_figure
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import ReportFigure
 from bench.report.plots.drawing.style import in_report_style
@@ -20,7 +21,6 @@ from bench.report.plots.drawing.svg_panels import FigurePanel, cut_panels
 from bench.report.plots.figure_spec import FigureFamily, FigureSpec, Place
 from bench.report.plots.page import FIGURES
 from bench.report.plots.placement import RenderedFigure, split_figure
-from bench.trace.figure_style_and_save import format_svg, save_figure
 
 Figures = list[tuple[FigureSpec, Results]]  # each with the subset that it draws
 Job = Callable[[], list[RenderedFigure]]

@@ -11,6 +11,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Patch, Rectangle
 from matplotlib.transforms import offset_copy
 
+from bench.plotting.figure_style_and_save import GREY
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import make_panel_figure
 from bench.report.plots.drawing.page_figure import (
@@ -25,7 +26,6 @@ from bench.report.plots.drawing.style import ON_OUTCOME, OUTCOME_COLOURS
 from bench.report.table.outcomes import Outcome, name_two_leaders
 from bench.report.table.sections import list_sections
 from bench.runs.storage.reader import read_events
-from bench.trace.figure_style_and_save import GREY
 from bench.trial.events import FAULT_EVENTS, Log
 from bench.trial.execution_record import StopReason
 from bench.trial.format_names_and_units import ENGINE_LABELS, format_time, join_names

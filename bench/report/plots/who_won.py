@@ -10,6 +10,8 @@ from matplotlib.collections import LineCollection
 from matplotlib.figure import Figure
 from matplotlib.patheffects import withStroke
 
+from bench.plotting.figure_style_and_save import GREY
+from bench.plotting.missing_glyphs import has_glyphs
 from bench.report.data.results import Results
 from bench.report.data.winners import count_wins, get_one_graph, label_nodes
 from bench.report.plots.drawing.graph_layout import Points, lay_out
@@ -23,8 +25,6 @@ from bench.report.plots.drawing.style import (
     algorithm_style,
 )
 from bench.report.table.sections import order_algorithms
-from bench.trace.figure_style_and_save import GREY
-from bench.trace.missing_glyphs import has_glyphs
 from bench.trial.format_names_and_units import format_trial_counts
 from bench.trial.network.graph import Graph
 from bench.trial.network.topology import shorten

@@ -1,9 +1,9 @@
 """Check that elections have the message complexity that an algorithm claims."""
 
 from algorithms.model import Formula
-from bench.regress.oracle.checked_simulation import blame_algorithm, raise_nonconforming
-from bench.regress.oracle.random_scenarios import DRAWN_SIZES, draw_scenarios
-from bench.regress.oracle.theorem_check import Runner, check_trial
+from bench.oracle.checked_simulation import blame_algorithm, raise_nonconforming
+from bench.oracle.random_scenarios import DRAWN_SIZES, draw_scenarios
+from bench.oracle.theorem_check import Runner, check_trial
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario, find_algorithm
 from bench.verify.conformance.invariants import (

@@ -6,9 +6,9 @@ from itertools import product
 
 from msgspec.structs import replace
 
-from bench.regress.oracle.checked_simulation import blame_algorithm, raise_nonconforming
-from bench.regress.oracle.random_scenarios import DRAWN_SIZES, draw_scenarios
-from bench.regress.oracle.theorem_check import Runner, delta_of
+from bench.oracle.checked_simulation import blame_algorithm, raise_nonconforming
+from bench.oracle.random_scenarios import DRAWN_SIZES, draw_scenarios
+from bench.oracle.theorem_check import Runner, delta_of
 from bench.trial.failure_detector import Detector
 from bench.trial.scenario import Scenario, find_algorithm
 from bench.verify.conformance.invariants import make_check_scenario, reruns_last, run_and_check

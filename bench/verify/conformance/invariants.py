@@ -7,12 +7,12 @@ from typing import Any
 
 from algorithms.model import Id
 from bench.errors import ElectionBenchWarning
-from bench.regress.oracle.checked_simulation import (
+from bench.oracle.checked_simulation import (
     NonconformingError,
     blame_algorithm,
     raise_nonconforming,
 )
-from bench.regress.oracle.theorem_check import (
+from bench.oracle.theorem_check import (
     Runner,
     check_within_limits,
     delta_of,

@@ -19,11 +19,11 @@ from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench._support.plural import pluralize
 from bench._support.progress_clock import note_progress
 from bench._support.verdict import Decision, Verdict
+from bench._support.verdict_output import conclude, note_missing_parity
 from bench.engines.processes import open_processes
 from bench.errors import BadInputError
-from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
-from bench.regress.oracle.theorem_check import Runner, claims_of
-from bench.regress.verdict_output import conclude, note_missing_parity
+from bench.oracle.checked_simulation import CheckedSimulator, NonconformingError
+from bench.oracle.theorem_check import Runner, claims_of
 from bench.trial.resolve import is_program
 from bench.trial.scenario import find_algorithm
 from bench.trial.undeclared_knowledge import add_knowledge_hint, warn_of_undeclared

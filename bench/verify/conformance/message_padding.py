@@ -11,7 +11,7 @@ from urllib.parse import quote, unquote
 import msgspec
 
 from algorithms.model import Key, Message, Node, Port, Position
-from bench.regress.oracle.theorem_check import claims_of
+from bench.oracle.theorem_check import claims_of
 from bench.trial.scenario import find_algorithm
 
 PADDING = "x" * 10_000

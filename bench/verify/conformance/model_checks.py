@@ -2,8 +2,8 @@
 
 from bench._support.shell_commands import format_command
 from bench.errors import BadInputError
-from bench.regress.oracle.checked_simulation import DECLARE_IDS, NonconformingError
-from bench.regress.oracle.theorem_check import Runner
+from bench.oracle.checked_simulation import DECLARE_IDS, NonconformingError
+from bench.oracle.theorem_check import Runner
 from bench.trial.scenario import find_algorithm
 from bench.verify.conformance.invariants import RerunError
 from bench.verify.explorer.search import explore

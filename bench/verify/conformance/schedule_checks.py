@@ -12,7 +12,7 @@ import msgspec
 from algorithms import ALGORITHMS
 from algorithms.model import Id
 from bench.engines.processes import open_processes
-from bench.regress.oracle.checked_simulation import (
+from bench.oracle.checked_simulation import (
     DECLARE_IDS,
     CheckedSimulator,
     HistoryMonitor,
@@ -21,8 +21,8 @@ from bench.regress.oracle.checked_simulation import (
     raise_nonconforming,
     relabel_ports,
 )
-from bench.regress.oracle.random_scenarios import draw_scenarios
-from bench.regress.oracle.theorem_check import (
+from bench.oracle.random_scenarios import draw_scenarios
+from bench.oracle.theorem_check import (
     Runner,
     check_trial,
     claims_of,

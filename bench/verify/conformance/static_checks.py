@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from algorithms.model import Message, Node
-from bench.regress.oracle.checked_simulation import raise_nonconforming
-from bench.regress.oracle.theorem_check import Runner
+from bench.oracle.checked_simulation import raise_nonconforming
+from bench.oracle.theorem_check import Runner
 from bench.trial.guards.forbid_shared_state import list_own_classes
 from bench.trial.resolve import is_users_code
 from bench.trial.scenario import find_algorithm

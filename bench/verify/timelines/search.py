@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from bench._support.host.worker_pool import map_in_order
 from bench._support.progress_clock import count_progress
 from bench.engines.base.validate_grid import target_problem
-from bench.regress.oracle.random_scenarios import SEEDS
+from bench.oracle.random_scenarios import SEEDS
 from bench.trial.scenario import Scenario
 from bench.verify.timelines.coverage import Budgets, list_detectors, may_restart_all
 from bench.verify.timelines.failover_probe import MAX_TIMER, get_heartbeat_timeout, probe_failover

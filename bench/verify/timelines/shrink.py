@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from bench._support.progress_clock import note_progress
-from bench.regress.oracle.checked_simulation import replay_command
+from bench.oracle.checked_simulation import replay_command
 from bench.trial.network.latency import seconds
 from bench.verify.timelines.search import USUAL_LATENCY, TimelineSearch
 from bench.verify.timelines.timeline import Kind, TimedFault, Timeline, measure_length

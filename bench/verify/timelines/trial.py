@@ -9,8 +9,8 @@ from msgspec.structs import replace
 
 from bench.engines.simulate.run_trial import Simulate, make_simulation
 from bench.errors import BadInputError
-from bench.regress.oracle.checked_simulation import replay_command
-from bench.regress.oracle.theorem_check import measure_trial
+from bench.oracle.checked_simulation import replay_command
+from bench.oracle.theorem_check import measure_trial
 from bench.trial.execution_record import StopReason
 from bench.trial.judge_election import compute_outcome, is_within_model
 from bench.trial.scenario import Scenario, trial_seed

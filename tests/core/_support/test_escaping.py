@@ -23,8 +23,8 @@ from bench._support.escaping import (
 )
 from bench._support.shell_commands import format_argument
 from bench._support.text_files import escape_controls
+from bench.plotting.figure_style_and_save import format_svg
 from bench.runs.storage.reader import read_rows
-from bench.trace.figure_style_and_save import format_svg
 from tests import ROOT
 from tests.helpers.commands import bench
 

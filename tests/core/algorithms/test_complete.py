@@ -11,7 +11,7 @@ from algorithms.complete.sublinear import Best, Rank
 from algorithms.model import Message, Send, View
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
-from bench.runs.settings import make_settings
+from bench.runs.options.settings import make_settings
 from bench.trial.execution_record import Execution, Monitor
 from bench.trial.faults.parser import parse_joined
 from bench.trial.judge_election import compute_outcome

@@ -11,9 +11,9 @@ from algorithms.model import Arrangement
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
-from bench.regress.oracle.theorem_check import check_trial
+from bench.oracle.theorem_check import check_trial
+from bench.runs.options.settings import make_settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings
 from bench.trial.measure_row import make_row
 from bench.trial.network.graph import Graph
 from bench.trial.network.graph_families import GRAPHS, build_graph

@@ -7,7 +7,7 @@ from algorithms.model import Send, View, ascending, replace
 from algorithms.reelection import Reelection
 from bench.engines.base.node_factory import node_maker
 from bench.engines.simulate.run_trial import Simulate
-from bench.regress.oracle.theorem_check import check_trial
+from bench.oracle.theorem_check import check_trial
 from bench.trial.faults.parser import parse_joined
 from bench.trial.scenario import Scenario
 

@@ -19,7 +19,7 @@ from bench.engines.base.interface import Settings
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.engine import SimulateEngine
 from bench.engines.simulate.run_trial import Simulate
-from bench.regress.oracle.theorem_check import Runner, check_trial
+from bench.oracle.theorem_check import Runner, check_trial
 from bench.trial.faults.parser import parse_joined
 from bench.trial.measure_row import make_row
 from bench.trial.row import Trial

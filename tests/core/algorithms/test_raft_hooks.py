@@ -10,7 +10,7 @@ from algorithms.model import Message, Save, Send, SetTimer, View
 from algorithms.quorum.raft import Heartbeat, PreVote, RequestVote, Vote, Voted
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.simulate.run_trial import Simulate
-from bench.runs.settings import make_settings
+from bench.runs.options.settings import make_settings
 from bench.trial.measure_row import make_row
 from bench.trial.resolve import find_algorithm
 from tests import ROOT

@@ -16,8 +16,8 @@ from algorithms.ring.itai_rodeh import ItaiRodeh, Leader
 from bench.engines.base.node_factory import node_maker
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
-from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
-from bench.regress.oracle.theorem_check import check_trial, variants
+from bench.oracle.checked_simulation import CheckedSimulator, NonconformingError
+from bench.oracle.theorem_check import check_trial, variants
 from bench.trial.measure_row import make_row
 from bench.trial.network.topology import bidirectional_ring
 from bench.trial.scenario import Scenario

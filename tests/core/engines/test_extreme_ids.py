@@ -3,8 +3,8 @@
 import pytest
 
 from bench.errors import BadInputError
-from bench.runs.settings import make_settings
-from bench.runs.stored_settings import options_of
+from bench.runs.options.settings import make_settings
+from bench.runs.options.stored_settings import options_of
 from tests.helpers.extreme_ids import DECLARING, count, list_wrong, plan
 
 

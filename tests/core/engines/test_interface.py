@@ -7,7 +7,7 @@ import pytest
 from bench.cli import cli
 from bench.errors import BadInputError
 from bench.runs.engine_registry import ENGINES, get_engine
-from bench.runs.settings import make_settings
+from bench.runs.options.settings import make_settings
 from tests import ROOT
 from tests.helpers.run_rows import rows
 

@@ -14,7 +14,7 @@ from bench import api
 from bench.cli import cli
 from bench.errors import __version__
 from bench.report.data.load import load_results
-from bench.report.summary_csv import tabulate_summary
+from bench.report.text.summary_csv import tabulate_summary
 from bench.trial.events import EVENT_TEMPLATES, Event
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import parse_faults

@@ -10,14 +10,14 @@ import pytest
 from algorithms import ALGORITHMS
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.errors import BadInputError
+from bench.oracle.checked_simulation import CheckedSimulator
+from bench.oracle.theorem_check import Runner, check_trial, max_messages
 from bench.regress.baseline import Baseline, algorithm_label, read_baseline, write_baseline
 from bench.regress.exact_cases import make_case_scenario, make_cases
 from bench.regress.exact_checks import check_bounds, check_mean
 from bench.regress.growth import fit_growth
 from bench.regress.judge import judge_case
 from bench.regress.measurements import GoneCase
-from bench.regress.oracle.checked_simulation import CheckedSimulator
-from bench.regress.oracle.theorem_check import Runner, check_trial, max_messages
 from bench.regress.output import (
     describe_case,
     format_totals,

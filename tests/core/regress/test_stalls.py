@@ -4,9 +4,9 @@ import msgspec
 import pytest
 
 from bench.engines.simulate.run_trial import Simulate
+from bench.oracle.stalls import StalledError
+from bench.oracle.theorem_check import MODEL_ATTEMPTS, check_trial
 from bench.regress.exact_cases import count_by_kind, make_case_scenario
-from bench.regress.oracle.stalls import StalledError
-from bench.regress.oracle.theorem_check import MODEL_ATTEMPTS, check_trial
 from bench.regress.process_parity import EnginePool, repeat_on_processes
 from bench.trial.execution_record import Execution
 from bench.trial.scenario import Scenario

@@ -9,13 +9,13 @@ import pytest
 from algorithms import ALGORITHMS
 from algorithms.model import Arrangement, Bounds, Claims, Formula
 from bench.errors import BadInputError
+from bench.oracle.checked_simulation import CheckedSimulator
+from bench.oracle.theorem_check import check_trial
 from bench.regress import gate, main, sampled_gate
 from bench.regress.baseline import read_baseline
 from bench.regress.complexity_limits import check_budget, grows_faster, list_unchecked_classes, parse_budget
 from bench.regress.exact_cases import make_case_scenario
 from bench.regress.exact_checks import check_bounds
-from bench.regress.oracle.checked_simulation import CheckedSimulator
-from bench.regress.oracle.theorem_check import check_trial
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import other_values
 from bench.runs.parse_options import read_algorithms

@@ -7,7 +7,7 @@ from matplotlib.patches import Rectangle
 
 from bench import api
 from bench.report.data.load import load_results
-from bench.report.embedded_traces import list_played
+from bench.report.page.embedded_traces import list_played
 from bench.report.plots.critical_paths import COLOURS
 from bench.report.plots.figure_spec import Place
 from bench.report.plots.render import list_figures

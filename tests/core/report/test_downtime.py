@@ -6,8 +6,8 @@ import election_bench as eb
 import pytest
 
 from bench.report.data.measures import DOWNTIME
-from bench.report.markdown_summary import list_markdown_parts
 from bench.report.table.sections import list_sections
+from bench.report.text.markdown_summary import list_markdown_parts
 from tests.helpers.crash_trials import crashes
 from tests.helpers.written_runs import run_of
 

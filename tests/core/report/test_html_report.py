@@ -8,7 +8,7 @@ import pytest
 from bench import api
 from bench.report.data.classification import Outcome
 from bench.report.data.measures import LATENCY
-from bench.report.html_report import build_report
+from bench.report.page.html_report import build_report
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.systems.text_table import list_systems
 from bench.report.table.sheets import default_sheet, list_sheets

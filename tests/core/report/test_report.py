@@ -8,7 +8,7 @@ import pytest
 
 from bench.report.data.figure_subsets import count_messages_by_kind
 from bench.report.data.theory_bounds import predict
-from bench.report.html_report import build_report
+from bench.report.page.html_report import build_report
 from bench.report.table.warnings import describe_violations
 from tests.helpers.fake_runs import ENDS, PAUSE, make_trial, read, row_of
 

@@ -6,7 +6,7 @@ import os
 import pytest
 
 from bench.errors import ElectionBenchWarning, HarnessError
-from bench.report.summary_csv import write_summary
+from bench.report.text.summary_csv import write_summary
 from tests.helpers.written_runs import run_of, trials
 
 pytestmark = pytest.mark.filterwarnings("error")

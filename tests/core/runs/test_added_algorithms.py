@@ -10,10 +10,10 @@ import pytest
 import algorithms
 from bench.errors import BadInputError
 from bench.runs.added_algorithms import load_added
+from bench.runs.options.profiles import PROFILES
+from bench.runs.options.settings import choose_settings
+from bench.runs.options.stored_settings import check_resumed, list_untrusted
 from bench.runs.parse_options import read_algorithms
-from bench.runs.profiles import PROFILES
-from bench.runs.settings import choose_settings
-from bench.runs.stored_settings import check_resumed, list_untrusted
 from bench.trial.algorithm_names import select_algorithms
 from bench.trial.labels import pair
 from bench.trial.loader import added_files

@@ -4,8 +4,8 @@ import pytest
 
 from bench._support.host.platforms import IS_LINUX
 from bench.errors import BadInputError
-from bench.runs.settings import choose_settings
-from bench.runs.stored_settings import check_resumed
+from bench.runs.options.settings import choose_settings
+from bench.runs.options.stored_settings import check_resumed
 from tests.helpers.needs import need
 from tests.tools.docs.pages import DOCS
 

@@ -5,8 +5,8 @@ import pytest
 from algorithms import ALGORITHMS
 from bench.commands.pytest_benchmark_helper import run_cell
 from bench.errors import BadInputError
+from bench.runs.options.settings import apply_profile, choose_settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import apply_profile, choose_settings
 
 SIMULATED = {"engine": "simulate", "delta": "50ms", "trials": "1"}
 

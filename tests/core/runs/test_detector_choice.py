@@ -7,18 +7,18 @@ import pytest
 
 from bench.engines.base.interface import Job
 from bench.errors import BadInputError, ElectionBenchWarning
+from bench.report.compare.compare import compare_runs
+from bench.report.compare.comparison import Difference
 from bench.report.data.load import load_results
-from bench.report.diff.compare import compare_runs
-from bench.report.diff.comparison import Difference
 from bench.report.table.cells import Detection
 from bench.runs.engine_registry import get_engine
 from bench.runs.merge import store_joined
+from bench.runs.options.settings import choose_settings
+from bench.runs.options.stored_settings import check_resumed
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.run_warnings import RunWarnings
-from bench.runs.settings import choose_settings
 from bench.runs.single_trial import single_trial_settings
 from bench.runs.storage.reader import read_manifest
-from bench.runs.stored_settings import check_resumed
 from bench.trial.failure_detector import parse_detector
 
 CUT = "cut:leader-f1,for=30ms"
@@ -58,7 +58,7 @@ def test_only_a_users_profile_names_a_detector(tmp_path, monkeypatch) -> None:
     path = tmp_path / "cuts.toml"
     top = f'algorithms = "paxos"\nnodes = 3\nengine = "simulate"\ndetector = "{named}"'
     path.write_text(f'{top}\n[[also]]\nfaults = "{CUT}"\n')
-    monkeypatch.setattr("bench.runs.profiles.PROFILES", tmp_path)
+    monkeypatch.setattr("bench.runs.options.profiles.PROFILES", tmp_path)
     assert [grid.detector for grid in choose_settings({}, str(path)).grids] == [named, named]
     assert [grid.detector for grid in choose_settings({}, "cuts").grids] == [named, f"{DIRECT},period=2ms"]
 

@@ -7,10 +7,10 @@ import pytest
 from msgspec import json
 from msgspec.structs import replace
 
+from bench.runs.options.settings import choose_settings
+from bench.runs.options.stored_settings import check_resumed
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import choose_settings
 from bench.runs.storage.manifest import Manifest
-from bench.runs.stored_settings import check_resumed
 from bench.trial.faults.spec import read_fault
 from bench.trial.network.latency import read_matrix
 from tests.helpers.contests import SIM, SIX

@@ -7,8 +7,8 @@ import pytest
 
 from bench._support.host.platforms import HAS_FORK
 from bench.engines.base.node_state_history import replay_states
+from bench.runs.options.settings import choose_settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import choose_settings
 from bench.runs.single_trial import rerun_trial, run_one
 from bench.trial.network.latency import forget_measurements
 from tests.helpers.graph_runs import ONE_TRIAL

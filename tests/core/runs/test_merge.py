@@ -9,9 +9,9 @@ from bench import api
 from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine
 from bench.runs.merge import store_joined
+from bench.runs.options.stored_settings import settings_of
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.reader import read_events, read_kinds, read_manifest, read_rows, stored_events
-from bench.runs.stored_settings import settings_of
 
 
 @pytest.fixture(scope="module")

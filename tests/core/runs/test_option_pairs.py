@@ -5,10 +5,10 @@ from pathlib import Path
 import pytest
 
 from bench.errors import BadInputError
+from bench.runs.options.settings import choose_settings, make_settings
+from bench.runs.options.stored_settings import check_resumed
 from bench.runs.parse_options import OPTIONS
-from bench.runs.settings import choose_settings, make_settings
 from bench.runs.single_trial import single_trial_settings
-from bench.runs.stored_settings import check_resumed
 from bench.trial.faults.catalogue import FAULTS
 from tests.helpers.option_pairs import BASE, FAULT_FORMS, RECIPE_FAULT_FORMS, TARGETS, is_dropped, understand
 from tests.helpers.option_values import OPTION_VALUES, OTHER_VALUES

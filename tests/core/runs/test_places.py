@@ -8,8 +8,8 @@ import pytest
 
 from bench.api import format_options
 from bench.errors import BadInputError
+from bench.runs.options.settings import choose_settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import choose_settings
 
 FOUR = "site,a,b,c,far\na,0,20,30,400\nb,20,0,24,400\nc,30,24,0,400\nfar,400,400,400,0\n"
 CITIES = ["Oslo", "Lima", "Paris", "New York"]

@@ -3,8 +3,8 @@
 import pytest
 
 from bench.errors import BadInputError
+from bench.runs.options.settings import choose_settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import choose_settings
 
 
 def plan(tmp_path, body, **options):

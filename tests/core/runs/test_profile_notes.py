@@ -2,7 +2,7 @@
 
 import pytest
 
-from bench.runs.settings import choose_settings
+from bench.runs.options.settings import choose_settings
 
 TOP = 'engine = "simulate"\nalgorithms = ["raft"]\nnodes = [3]\nlatency = "10ms"\n'
 SLOW_GRID = '[[also]]\nnodes = [4]\n[[also]]\nnodes = [5]\nlatency = "80ms"'

@@ -5,8 +5,8 @@ import shutil
 import pytest
 
 from bench.errors import BadInputError
-from bench.runs.profiles import PROFILES, read_profile
-from bench.runs.settings import choose_settings, make_settings
+from bench.runs.options.profiles import PROFILES, read_profile
+from bench.runs.options.settings import choose_settings, make_settings
 from tests import ROOT
 
 LCR = f"{ROOT}/bench/docs/programs/lcr.py:LCR"

@@ -5,11 +5,11 @@ import pytest
 from algorithms.model import Node, Replica, View, number, per_node
 from bench.engines.base.node_factory import node_maker
 from bench.errors import BadInputError
+from bench.runs.options.settings import choose_settings
+from bench.runs.options.stored_settings import check_resumed
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import choose_settings
 from bench.runs.single_trial import rerun_trial, run_one
 from bench.runs.storage.reader import read_rows
-from bench.runs.stored_settings import check_resumed
 from bench.trial.network.latency import use_measurements
 from bench.trial.network.measurements import GivenGraph, Matrix
 from bench.trial.properties import TAKEN_COLUMNS, choose_values

@@ -8,7 +8,7 @@ import pytest
 from bench.errors import ElectionBenchWarning
 from bench.runs.engine_registry import get_engine
 from bench.runs.merge import join_runs, store_joined
-from bench.runs.settings import make_settings
+from bench.runs.options.settings import make_settings
 from bench.runs.start_or_resume import resume_run, start_run
 from bench.runs.storage.reader import read_kinds, read_manifest, read_rows
 from bench.runs.sweep import sweep

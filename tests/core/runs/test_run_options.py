@@ -6,7 +6,7 @@ from bench import api
 from bench.engines.base.interface import Settings
 from bench.engines.base.options import Options
 from bench.run_options import CONDITION_OPTIONS, RUN_OPTIONS, Flag, Role, RunOption, Value
-from bench.runs.profiles import PROFILE_KEYS
+from bench.runs.options.profiles import PROFILE_KEYS
 from bench.trial.row import OPTION_COLUMNS
 
 # Fields and keywords that are no parsed options

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.runs.settings import apply_profile, choose_settings
+from bench.runs.options.settings import apply_profile, choose_settings
 
 # Each paragraph has some options, and then a line for each grid that they make
 PINNED = [text.splitlines() for text in Path(__file__).with_suffix(".txt").read_text().split("\n\n")]

@@ -8,12 +8,12 @@ from algorithms import ALGORITHMS
 from bench.api import format_options
 from bench.errors import BadInputError
 from bench.regress import main as regress
+from bench.runs.options.profiles import PROFILE_KEYS, check_profile_table, read_profile
+from bench.runs.options.settings import choose_settings, make_settings
+from bench.runs.options.stored_settings import check_resumed, settings_of
 from bench.runs.parse_options import OPTIONS, collect_parameters
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.profiles import PROFILE_KEYS, check_profile_table, read_profile
-from bench.runs.settings import choose_settings, make_settings
 from bench.runs.storage.manifest import Manifest
-from bench.runs.stored_settings import check_resumed, settings_of
 from tests import ROOT
 from tests.helpers.in_process import refusal, succeed
 

@@ -4,7 +4,7 @@ import pytest
 
 from bench.commands.pytest_benchmark_helper import run_cell
 from bench.errors import BadInputError
-from bench.runs.settings import choose_settings
+from bench.runs.options.settings import choose_settings
 from bench.runs.single_trial import single_trial_settings
 from tests.helpers.in_process import succeed
 

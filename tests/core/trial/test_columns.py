@@ -21,9 +21,9 @@ from bench.engines.processes.ipc.log_records import ELECT, SEND, Record
 from bench.engines.processes.node_memory import measure_uss_kb
 from bench.engines.simulate.message_delays import count_message_delays
 from bench.engines.simulate.run_trial import Simulate
+from bench.runs.options.settings import choose_settings
 from bench.runs.plan.shuffled_rounds import round_of
 from bench.runs.plan.trial_numbering import Schedule, add_conditions
-from bench.runs.settings import choose_settings
 from bench.services.harness.options_and_rows import make_system_row, make_system_scenario
 from bench.services.harness.trial_worker import Fixture, TrialResult, add_usage
 from bench.services.infra.process_groups import ResourceUsage

@@ -3,7 +3,7 @@
 import pytest
 
 from bench.report.data.measures import measure_column
-from bench.runs.settings import make_settings
+from bench.runs.options.settings import make_settings
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import fault_title, format_availability
 from tests.helpers.in_process import refusal

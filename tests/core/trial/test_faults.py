@@ -4,8 +4,8 @@ import pytest
 
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
+from bench.runs.options.settings import make_settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings
 from bench.trial import resolve, scenario
 from bench.trial.execution_record import Monitor
 from bench.trial.failure_detector import HeartbeatTiming, parse_detector

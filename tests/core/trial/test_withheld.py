@@ -4,9 +4,9 @@ import pytest
 from election_bench import ElectionBenchWarning
 
 from bench.engines.simulate.run_trial import Simulate
+from bench.oracle.checked_simulation import CheckedSimulator
 from bench.regress.exact_checks import check_case
 from bench.regress.gate import compare_case
-from bench.regress.oracle.checked_simulation import CheckedSimulator
 from bench.trial.measure_row import make_row
 from bench.trial.undeclared_knowledge import list_timing_hints
 from bench.verify.conformance.fault_checks import check_lone

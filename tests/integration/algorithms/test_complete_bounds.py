@@ -8,8 +8,8 @@ import pytest
 
 from algorithms import ALGORITHMS
 from bench.engines.simulate.run_trial import Simulate
-from bench.regress.oracle.checked_simulation import relabel_ports
-from bench.regress.oracle.theorem_check import check_trial
+from bench.oracle.checked_simulation import relabel_ports
+from bench.oracle.theorem_check import check_trial
 from bench.trial.faults.parser import parse_joined
 from bench.trial.measure_row import make_row
 from tests.helpers.complete_graphs import kinds_of, scenario

@@ -7,7 +7,7 @@ import pytest
 from bench import services
 from bench._support import text_tables
 from bench.commands.catalogue import print_catalogue
-from bench.runs.profiles import list_profiles
+from bench.runs.options.profiles import list_profiles
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import SYNONYMS, format_joined, parse_faults
 from tests.helpers.commands import bench

@@ -22,7 +22,7 @@ from bench._support.host import node_capacity as system_limits
 from bench._support.host.node_capacity import SystemLimits
 from bench.engines.base import validate_grid
 from bench.errors import BadInputError
-from bench.runs.settings import make_settings
+from bench.runs.options.settings import make_settings
 from bench.runs.start_or_resume import choose_folder
 from bench.trial.scenario import load_class
 from tests import ROOT

@@ -13,8 +13,8 @@ from bench import api as notebook
 from bench._support.text_files import expand_home
 from bench.cli import cli
 from bench.errors import BadInputError
+from bench.runs.options.settings import make_settings, read_profile
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings, read_profile
 from bench.trial.network.latency import seconds
 from tests import ROOT
 from tests.helpers.commands import bench
@@ -100,10 +100,10 @@ DOES = (
     *("bench.commands.run.run_and_show", "bench.runs.sweep.join_cluster", "bench.runs.single_trial.run_one"),
     *(
         "bench.commands.run.replay_and_show",
-        "bench.report.html_report.build_report",
+        "bench.report.page.html_report.build_report",
         "bench.commands.calibrate.measure_overhead.measure_machine",
     ),
-    *("bench.report.diff.compare.compare_runs", "bench.regress.main.run_and_judge", "bench.verify.main.run_verify"),
+    *("bench.report.compare.compare.compare_runs", "bench.regress.main.run_and_judge", "bench.verify.main.run_verify"),
     *("bench.verify.conformance.main.run_conformance", "bench.services.probe.main.try_service"),
     *("bench.runs.merge.store_joined", "bench.live.main.show_live", "bench.play.main.show_game"),
     *("bench.tune.main.Experiment", "bench.regress.history.main.run_history", "bench.report.export.export"),

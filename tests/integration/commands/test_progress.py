@@ -16,10 +16,10 @@ import pytest
 from bench._support.host.info import count_cores, cpu_name
 from bench.commands.progress import Progress, forecast, format_duration
 from bench.engines.processes.engine import CPU_SECONDS_PER_NODE
+from bench.runs.options.settings import make_settings
 from bench.runs.plan.duration_estimate import Estimate, read_pace
 from bench.runs.plan.time_budget import TimeBudget
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
 from tests.helpers.in_process import succeed

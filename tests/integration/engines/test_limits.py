@@ -12,7 +12,7 @@ from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
-from bench.regress.oracle.theorem_check import arrangement_of, judge_trial
+from bench.oracle.theorem_check import arrangement_of, judge_trial
 from bench.report.data.load import load_results
 from bench.verify.conformance.invariants import run_and_check
 from tests.helpers.commands import bench

@@ -12,7 +12,7 @@ import pytest
 from algorithms import ALGORITHMS
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
-from bench.regress.oracle.theorem_check import Runner
+from bench.oracle.theorem_check import Runner
 from bench.trial.failure_detector import parse_detector
 from bench.trial.faults.catalogue import PARTITIONS
 from bench.trial.faults.parser import parse_joined

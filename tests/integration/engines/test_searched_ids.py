@@ -7,11 +7,11 @@ import pytest
 
 from algorithms import ALGORITHMS
 from bench import api
-from bench.regress.oracle.theorem_check import variants
+from bench.oracle.theorem_check import variants
 from bench.report.table.warnings import describe_searches
-from bench.report.text_blocks import Grid, list_blocks
+from bench.report.text.text_blocks import Grid, list_blocks
+from bench.runs.past.stored_trials import TrialReader
 from bench.runs.storage.reader import read_manifest, read_rows
-from bench.runs.stored_trials import TrialReader
 from tests.helpers.extreme_ids import DECLARING, count, list_wrong, plan
 
 

@@ -188,7 +188,7 @@ def test_make_lists_every_target_and_the_daily_ones_first() -> None:
     assert targets[:3] == ["setup", "check", "test"]
     studies = [f"study-{name}" for name in list_targets("study")]
     [phony] = re.findall(r"^\.PHONY: (.*)", dry_run("--print-data-base", "help"), re.MULTILINE)
-    assert sorted([*targets, *studies, *OLD_STUDY_TARGETS, *OLD_TARGETS]) == sorted(phony.split())
+    assert sorted([*targets, *studies]) == sorted(phony.split())
 
 
 def test_every_study_names_a_program_or_a_profile_that_exists() -> None:

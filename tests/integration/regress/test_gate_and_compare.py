@@ -8,9 +8,9 @@ from pathlib import Path
 import election_bench as eb
 import pytest
 
-from bench.report.diff.compare import compare_results
-from bench.report.diff.comparison import Difference
-from bench.report.diff.output import judge_comparison
+from bench.report.compare.compare import compare_results
+from bench.report.compare.comparison import Difference
+from bench.report.compare.output import judge_comparison
 from tests import ROOT
 from tests.helpers import raft_edits as edits
 from tests.helpers.gate import SmallGate

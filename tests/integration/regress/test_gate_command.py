@@ -11,13 +11,13 @@ from xml.etree import ElementTree
 
 import pytest
 
+from bench.oracle.checked_simulation import CheckedSimulator
+from bench.oracle.theorem_check import check_trial
 from bench.regress import main as regress
 from bench.regress import sampled_gate
 from bench.regress.baseline import Baseline, read_baseline, write_baseline
 from bench.regress.exact_cases import make_cases
 from bench.regress.exact_checks import check_heartbeats
-from bench.regress.oracle.checked_simulation import CheckedSimulator
-from bench.regress.oracle.theorem_check import check_trial
 from bench.regress.output import print_baseline_gaps
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.samples import CountSample

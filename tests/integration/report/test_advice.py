@@ -6,7 +6,7 @@ from typing import TypeVar
 import pytest
 
 from bench.report.data.results import Results
-from bench.report.html_report import build_report, summary_table
+from bench.report.page.html_report import build_report, summary_table
 from bench.report.systems import recipe_rating as recipes
 from bench.report.systems.advice import answer_service
 from bench.report.systems.claims import Advice, Claim, NotFaster, NotRecommended

@@ -13,15 +13,15 @@ from scipy import stats
 from bench import api
 from bench.errors import BadInputError
 from bench.report.data.axes import find_axes
-from bench.report.html_report import build_report
-from bench.report.markdown_summary import list_markdown_parts
+from bench.report.page.html_report import build_report
 from bench.report.plots.drawing import panel
 from bench.report.plots.figure_spec import Place
 from bench.report.plots.filters import elections_of_all_detectors
 from bench.report.plots.latex import list_axis_tables
 from bench.report.plots.render import list_figures
 from bench.report.table.questions import list_sweep_tables, select_sweep
-from bench.report.terminal_summary import summary_table
+from bench.report.text.markdown_summary import list_markdown_parts
+from bench.report.text.terminal_summary import summary_table
 from tests import ROOT
 from tests.helpers.fake_runs import lossy, make_trial, noticed, read
 

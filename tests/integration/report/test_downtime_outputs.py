@@ -7,9 +7,9 @@ import election_bench as eb
 import numpy as np
 import pytest
 
+from bench.report.compare.compare import compare_results
+from bench.report.compare.output import describe_changes, make_json
 from bench.report.data.measures import DOWNTIME, FAILOVER
-from bench.report.diff.compare import compare_results
-from bench.report.diff.output import describe_changes, make_json
 from bench.report.plots.filters import median_trials
 from bench.report.table.sections import list_sections
 from tests.helpers.crash_trials import CRASH, LEADERLESS, crashes

@@ -16,12 +16,12 @@ from rich.console import Console
 from bench import api
 from bench.cli import cli
 from bench.engines.simulate.run_trial import Simulate
-from bench.regress.oracle.theorem_check import check_trial
+from bench.oracle.theorem_check import check_trial
+from bench.report.compare.compare import compare_results
 from bench.report.data.results import Results
-from bench.report.diff.compare import compare_results
 from bench.report.table.findings import Finding
-from bench.report.terminal_summary import summary_table
-from bench.report.text_blocks import list_blocks
+from bench.report.text.terminal_summary import summary_table
+from bench.report.text.text_blocks import list_blocks
 from bench.runs.engine_registry import get_engine
 from bench.trial.faults.parser import parse_joined
 from bench.trial.scenario import Scenario

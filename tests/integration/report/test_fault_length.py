@@ -3,7 +3,7 @@
 import pytest
 
 from bench import api
-from bench.report.diff.compare import compare_results
+from bench.report.compare.compare import compare_results
 from bench.report.export import export
 from bench.report.table.overview import make_overview
 from bench.report.table.pattern_grids import list_pattern_grids

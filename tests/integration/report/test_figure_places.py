@@ -9,8 +9,8 @@ import pytest
 from bench import api
 from bench.report.data.load import load_results
 from bench.report.data.measures import BYTES
-from bench.report.html_report import build_report
-from bench.report.page_folds import collect_folded_tables
+from bench.report.page.html_report import build_report
+from bench.report.page.page_folds import collect_folded_tables
 from bench.report.plots import filters, render
 from bench.report.plots.figure_spec import FigureSpec, Place
 from tests import ROOT

@@ -7,8 +7,8 @@ import pytest
 from bench import api
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
-from bench.report.html_report import build_report
 from bench.report.narrative.run_metadata import list_facts, list_left_out
+from bench.report.page.html_report import build_report
 from bench.report.plots.figure_spec import Place
 from bench.report.plots.render import list_figures
 from tests.helpers.fake_runs import make_trial, read

@@ -8,11 +8,11 @@ import pytest
 
 from bench import api
 from bench.errors import BadInputError, ElectionBenchWarning
-from bench.report.all_cells import tabulate_everything
+from bench.report.compare.compare import compare_runs
 from bench.report.data import frames
 from bench.report.data.load import load_results
-from bench.report.diff.compare import compare_runs
-from bench.report.html_report import build_report
+from bench.report.page.all_cells import tabulate_everything
+from bench.report.page.html_report import build_report
 from bench.report.plots.render import list_figures
 from bench.runs.storage.reader import read_kinds, read_rows
 from tests.helpers.fake_runs import grid, make_trial, write_run

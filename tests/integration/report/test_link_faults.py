@@ -1,9 +1,9 @@
 """What reports and `compare` show of link faults that are timed or combined."""
 
 from bench import api
+from bench.report.compare.compare import compare_runs
 from bench.report.data.axes import find_axes
 from bench.report.data.measures import FAILOVER
-from bench.report.diff.compare import compare_runs
 from bench.report.table.entries import define_terms
 from bench.trial.format_names_and_units import fault_title
 

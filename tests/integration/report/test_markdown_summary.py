@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from bench.report.data.load import load_results
-from bench.report.markdown_summary import list_markdown_parts
+from bench.report.text.markdown_summary import list_markdown_parts
 from tests.helpers.commands import bench
 from tests.helpers.fake_runs import make_trial, write_run
 

@@ -11,11 +11,11 @@ from unittest.mock import patch
 import pytest
 
 from bench import api
-from bench.report.diff.compare import compare_results
-from bench.report.diff.comparison import Difference
-from bench.report.diff.paired_cells import overlay_runs
-from bench.report.html_report import build_report
-from bench.report.markdown_summary import list_markdown_parts
+from bench.report.compare.compare import compare_results
+from bench.report.compare.comparison import Difference
+from bench.report.compare.paired_cells import overlay_runs
+from bench.report.page.html_report import build_report
+from bench.report.text.markdown_summary import list_markdown_parts
 from bench.runs.engine_registry import get_engine
 from tests.helpers.projects import CALLER
 

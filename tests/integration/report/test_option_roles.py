@@ -10,9 +10,9 @@ import pytest
 
 from bench import api
 from bench.errors import BadInputError, ElectionBenchWarning
+from bench.report.compare.compare import compare_runs
+from bench.report.compare.paired_cells import overlay_runs
 from bench.report.data.load import load_results
-from bench.report.diff.compare import compare_runs
-from bench.report.diff.paired_cells import overlay_runs
 from bench.report.table.grids import make_axis_grid
 from bench.report.table.query import Question, query
 from bench.run_options import CONDITION_OPTIONS, DEFAULTS, RUN_OPTIONS, Engines, Role

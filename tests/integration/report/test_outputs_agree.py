@@ -18,19 +18,17 @@ from rich.text import Text
 
 from bench import api
 from bench._support.escaping import escape_latex
-from bench.report.all_cells import tabulate_everything
+from bench.report.compare.compare import compare_results
+from bench.report.compare.comparison import COMPARED, STALE_LEADER
+from bench.report.compare.output import describe_changes
+from bench.report.compare.paired_cells import overlay_runs
 from bench.report.data.load import load_results
 from bench.report.data.measures import FAILOVER, HOPS, LEADERLESS
-from bench.report.diff.compare import compare_results
-from bench.report.diff.comparison import COMPARED, STALE_LEADER
-from bench.report.diff.output import describe_changes
-from bench.report.diff.paired_cells import overlay_runs
-from bench.report.html_report import build_report
-from bench.report.markdown_summary import list_markdown_parts
+from bench.report.page.all_cells import tabulate_everything
+from bench.report.page.html_report import build_report
 from bench.report.plots.failure_patterns import plot_failure_patterns
 from bench.report.plots.latex import Caption, add_warnings, list_algorithm_tables, list_axis_tables
 from bench.report.plots.paper import choose_systems
-from bench.report.summary_csv import tabulate_summary
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.systems.text_table import SYSTEM_COLUMNS, list_systems
 from bench.report.table.findings import Finding
@@ -40,8 +38,10 @@ from bench.report.table.pattern_cells import Property
 from bench.report.table.questions import count_successes, list_size_rows, list_sweep_tables
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.system_cells import list_system_cells
-from bench.report.terminal_summary import summary_table
-from bench.report.text_blocks import list_blocks
+from bench.report.text.markdown_summary import list_markdown_parts
+from bench.report.text.summary_csv import tabulate_summary
+from bench.report.text.terminal_summary import summary_table
+from bench.report.text.text_blocks import list_blocks
 from tests.helpers.fake_runs import read_lines
 from tests.helpers.nightly import parametrize
 from tests.helpers.written_runs import run_of, system_trials, trials
@@ -236,7 +236,7 @@ class Markdown:
 
 def check_terminal(results, said):
     """It is brief: of a sweep it has one measure, without intervals."""
-    with CONSOLE.capture() as captured, patch("bench.report.terminal_summary.MAX_LABEL_WIDTH", CONSOLE.width):
+    with CONSOLE.capture() as captured, patch("bench.report.text.terminal_summary.MAX_LABEL_WIDTH", CONSOLE.width):
         CONSOLE.print(summary_table(results, CONSOLE.width))
     printed = Text.from_ansi(captured.get())
     text = " ".join(printed.plain.split())

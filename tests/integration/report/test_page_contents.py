@@ -12,7 +12,7 @@ import matplotlib as mpl
 import pytest
 
 from bench.report.data.load import load_results
-from bench.report.html_report import build_report
+from bench.report.page.html_report import build_report
 from bench.report.systems.failover_matrix import list_matrices
 from bench.trial.format_names_and_units import ENGINE_LABELS
 from tests import ROOT

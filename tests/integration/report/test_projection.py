@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from bench.report.data.load import load_results
-from bench.report.html_report import build_report, summary_table
+from bench.report.page.html_report import build_report, summary_table
 from bench.report.plots.projected import plot_projected_latency_by_n
 from bench.report.table.cluster_projection import describe_projections, format_projected, list_projection_tables
 from tests.helpers.fake_runs import make_trial, read

@@ -9,19 +9,19 @@ import pandas as pd
 import pytest
 
 from bench import api
-from bench.report.html_report import build_report
+from bench.report.page.html_report import build_report
 from bench.report.plots.drawing.svg_panels import FigurePanel
 from bench.report.plots.failure_patterns import plot_failure_patterns
 from bench.report.plots.figure_spec import Place
 from bench.report.plots.placement import INTERVAL_KEY, list_places, split_figure
 from bench.report.plots.render import list_figures
-from bench.report.summary_csv import KEY, format_csv, tabulate_summary
 from bench.report.table.findings import list_findings
 from bench.report.table.grids import Grid
 from bench.report.table.overview import make_overview
 from bench.report.table.pattern_cells import Property
 from bench.report.table.patterns import make_pattern_chart
-from bench.report.text_blocks import list_blocks
+from bench.report.text.summary_csv import KEY, format_csv, tabulate_summary
+from bench.report.text.text_blocks import list_blocks
 from tests.helpers.figures import draw_only
 from tests.helpers.written_runs import FAILED, SIMULATED, run_of, served, system_trials, trials
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.report.html_report import build_report
+from bench.report.page.html_report import build_report
 from bench.report.systems.failover_matrix import list_matrices
 from bench.report.systems.fault_columns import FAULT_HEADS, MAX_COLUMNS, divide_columns
 from bench.report.systems.matrix_cells import MatrixCell

@@ -4,16 +4,16 @@ import election_bench as eb
 import networkx as nx
 import pytest
 
+from bench.plotting.figure_style_and_save import save_figure
+from bench.report.compare.compare import compare_runs
+from bench.report.compare.output import judge_comparison
 from bench.report.data.load import load_results
 from bench.report.data.winners import count_wins, select_one_graph
-from bench.report.diff.compare import compare_runs
-from bench.report.diff.output import judge_comparison
 from bench.report.plots.paper import write_paper
 from bench.report.plots.render import list_figures
 from bench.report.plots.who_won import plot_wins_by_node
 from bench.report.table.questions import list_sweep_tables
 from bench.report.table.sheets import list_sheets
-from bench.trace.figure_style_and_save import save_figure
 from tests.helpers.graph_runs import SIMULATED, read_texts
 from tests.helpers.graph_runs import star as star
 

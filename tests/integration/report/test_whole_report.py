@@ -20,9 +20,10 @@ from algorithms import ALGORITHMS
 from bench import api
 from bench.engines.simulate.recording import record
 from bench.errors import BadInputError
+from bench.plotting.figure_style_and_save import save_figure
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
-from bench.report.html_report import build_report, list_figures, summary_table
+from bench.report.page.html_report import build_report, list_figures, summary_table
 from bench.report.plots import filters
 from bench.report.plots.drawing.layout import make_figure
 from bench.report.plots.drawing.style import COLOURS, MARKERS, algorithm_style
@@ -32,7 +33,6 @@ from bench.report.plots.theory import plot_bounds_by_n
 from bench.report.plots.timeline import Strip, plot_timelines
 from bench.report.table.warnings import describe_violations
 from bench.runs.storage.reader import events_path, read_events
-from bench.trace.figure_style_and_save import save_figure
 from bench.trace.player import format_player
 from bench.trial.events import encode_events, make_log
 from bench.trial.faults.parser import parse_joined

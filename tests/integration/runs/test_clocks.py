@@ -19,9 +19,9 @@ from bench._support.host.platforms import IS_LINUX
 from bench._support.host.stalls import MACHINE_OVERLOADED
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.errors import BadInputError, HarnessError
-from bench.report.diff.compare import compare_results
-from bench.report.diff.comparison import TIME_COLUMNS
-from bench.report.diff.paired_cells import overlay_runs
+from bench.report.compare.compare import compare_results
+from bench.report.compare.comparison import TIME_COLUMNS
+from bench.report.compare.paired_cells import overlay_runs
 from bench.report.narrative.clocks import describe_clock_check
 from bench.report.narrative.run_metadata import format_busy_machine
 from bench.report.table.sheets import default_sheet, list_sheets

@@ -2,8 +2,8 @@
 
 from msgspec.structs import replace
 
+from bench.runs.options.settings import choose_settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import choose_settings
 
 
 def test_no_trial_runs_twice():

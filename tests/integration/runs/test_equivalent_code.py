@@ -8,13 +8,13 @@ import pytest
 from algorithms import ALGORITHMS
 from bench import api
 from bench.errors import BadInputError
+from bench.report.compare.notes import list_edited, note_conditions
 from bench.report.data.load import load_results
-from bench.report.diff.notes import list_edited, note_conditions
 from bench.runs.code_version import list_built_in_files
 from bench.runs.merge import join_runs, store_joined
+from bench.runs.options.stored_settings import settings_of
 from bench.runs.start_or_resume import describe_source_changes, resume_run
 from bench.runs.storage.reader import read_manifest
-from bench.runs.stored_settings import settings_of
 from bench.trial.corrections import CORRECTIONS, Correction
 from bench.trial.loader import equivalent_code
 from bench.trial.loader.checksums import REELECTION, find_changed, hash_sources

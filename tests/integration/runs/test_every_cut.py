@@ -5,7 +5,7 @@ import re
 import election_bench as eb
 import pytest
 
-from bench.report.html_report import build_report
+from bench.report.page.html_report import build_report
 from bench.report.table.cut_chart import list_cut_charts
 from bench.runs.storage.reader import stored_events
 

@@ -6,9 +6,9 @@ import election_bench as eb
 import networkx as nx
 import pytest
 
+from bench.runs.options.stored_settings import check_resumed, settings_of
 from bench.runs.single_trial import rerun_trial
 from bench.runs.storage.reader import read_manifest
-from bench.runs.stored_settings import check_resumed, settings_of
 from tests.helpers.graph_runs import ONE_TRIAL
 from tests.helpers.graph_runs import line as line
 from tests.tools.docs.pages import DOCS

@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 
 from bench.api import format_options
-from bench.runs.python_objects import register_objects
+from bench.runs.options.python_objects import register_objects
 from bench.runs.single_trial import single_trial_settings
 from bench.trial.network.graph_families import is_family
 from bench.trial.network.latency import forget_measurements, get_given_graph, get_measurement, is_model

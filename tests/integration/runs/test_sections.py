@@ -4,10 +4,10 @@ import pytest
 
 from bench import api
 from bench.errors import BadInputError
-from bench.report.html_report import build_report
-from bench.runs.settings import choose_settings
+from bench.report.page.html_report import build_report
+from bench.runs.options.settings import choose_settings
+from bench.runs.options.stored_settings import check_resumed, without_layout
 from bench.runs.storage.manifest import Manifest
-from bench.runs.stored_settings import check_resumed, without_layout
 
 TOP = 'algorithms = ["bully", "ring"]\nnodes = [3, 4]\nfaults = "leader-crash"\ntrials = 2\ndelta = "20ms"\n'
 

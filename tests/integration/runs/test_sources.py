@@ -6,8 +6,8 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from bench.report.diff.compare import compare_runs
-from bench.runs.settings import make_settings
+from bench.report.compare.compare import compare_runs
+from bench.runs.options.settings import make_settings
 from bench.runs.start_or_resume import list_revisions, start_run
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.trial.loader.checksums import find_sources, hash_sources

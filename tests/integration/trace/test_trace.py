@@ -18,9 +18,9 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
+from bench.plotting.figure_style_and_save import save_figure
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trace.diagram import Arrow, DiagramData, Mark, draw_space_time, make_diagram_data, plot_space_time
-from bench.trace.figure_style_and_save import save_figure
 from bench.trace.print_or_export import format_perfetto, format_shiviz, format_trace, show
 from bench.trial.events import Event, Log, Span, decode_events, encode_events
 from bench.trial.measure_row import make_row

@@ -7,10 +7,10 @@ from algorithms import ALGORITHMS
 from bench.engines.base.interface import Settings
 from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled_gate import as_stored_trial
+from bench.report.compare.compare import compare_runs
 from bench.report.data.load import load_results
-from bench.report.diff.compare import compare_runs
+from bench.runs.past.stored_trials import TrialReader
 from bench.runs.storage.manifest import Manifest
-from bench.runs.stored_trials import TrialReader
 from bench.trial.corrections import CORRECTIONS, list_corrections
 from bench.trial.row import SCHEMA
 from tests.helpers.fake_runs import write_run

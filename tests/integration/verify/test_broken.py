@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError, replay_command
-from bench.regress.oracle.random_scenarios import draw_scenarios
+from bench.oracle.checked_simulation import CheckedSimulator, NonconformingError, replay_command
+from bench.oracle.random_scenarios import draw_scenarios
 from bench.verify.conformance.invariants import RerunError
 from bench.verify.conformance.main import checks
 from tests.faulty_algorithms.broken import BROKEN, Change

@@ -12,8 +12,8 @@ import pytest
 from algorithms import ALGORITHMS
 from bench.cli import cli
 from bench.engines.processes.launcher_client import LauncherClient
-from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
-from bench.regress.oracle.random_scenarios import draw_scenarios
+from bench.oracle.checked_simulation import CheckedSimulator, NonconformingError
+from bench.oracle.random_scenarios import draw_scenarios
 from bench.trial.scenario import Scenario
 from bench.verify.conformance.invariants import run_and_check
 from bench.verify.conformance.main import Check, check_claims, check_imports, check_parity, checks, run_conformance

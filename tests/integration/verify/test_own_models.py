@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
+from bench.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.verify.conformance.invariants import RerunError
 from bench.verify.conformance.main import check_imports, check_order, check_parity, check_purity
 from bench.verify.conformance.model_checks import verify_by_default

@@ -5,11 +5,11 @@ import shlex
 import pytest
 from msgspec.structs import replace
 
+from bench.oracle.checked_simulation import CheckedSimulator, relabel_ports, replay_command
+from bench.oracle.random_scenarios import draw_scenarios
+from bench.oracle.theorem_check import arrangement_of
 from bench.regress.exact_cases import make_cases
 from bench.regress.exact_checks import check_bounds, check_case
-from bench.regress.oracle.checked_simulation import CheckedSimulator, relabel_ports, replay_command
-from bench.regress.oracle.random_scenarios import draw_scenarios
-from bench.regress.oracle.theorem_check import arrangement_of
 from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled.grid import list_cases
 from bench.trial.judge_election import compute_outcome

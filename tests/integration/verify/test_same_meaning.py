@@ -8,7 +8,7 @@ import pytest
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import AlgorithmError
-from bench.regress.oracle.theorem_check import Runner, measure_trial
+from bench.oracle.theorem_check import Runner, measure_trial
 from bench.trial.scenario import Scenario
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.states import Scope

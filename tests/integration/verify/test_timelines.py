@@ -15,8 +15,8 @@ from algorithms import ALGORITHMS
 from bench.engines.simulate.engine import SimulateEngine
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
-from bench.regress.oracle.checked_simulation import replay_command
-from bench.regress.oracle.theorem_check import measure_trial
+from bench.oracle.checked_simulation import replay_command
+from bench.oracle.theorem_check import measure_trial
 from bench.runs.run_warnings import explain_horizon
 from bench.trace.diagram_layout import make_diagram_data
 from bench.trial.fault_log import count_most_down

@@ -4,7 +4,7 @@ import pytest
 
 from algorithms.model import Model
 from bench.errors import BadInputError
-from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
+from bench.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.verify.conformance import fault_checks
 from bench.verify.conformance.grade_submissions import HARNESS_FAILED
 from bench.verify.conformance.main import report_failures

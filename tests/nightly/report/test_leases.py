@@ -5,7 +5,7 @@ import shutil
 from pathlib import Path
 
 from bench.report.data.load import load_results
-from bench.report.html_report import build_report
+from bench.report.page.html_report import build_report
 from bench.report.systems.failover_matrix import list_matrices
 from tests import ROOT
 

@@ -20,7 +20,7 @@ BASE = {"algorithms": "bully", "engine": "simulate", "nodes": 3, "faults": "none
 PROGRAM = f"""
 from pathlib import Path
 from bench import api
-from bench.report.diff.compare import compare_runs
+from bench.report.compare.compare import compare_runs
 run = api.run(**{BASE}, skew="1ms,2ms", out="swept")
 print(run.faults, api.table(run, "messages", x="skew")["skew_ms"].tolist())
 api.run(**{BASE}, out="plain")

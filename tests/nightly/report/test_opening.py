@@ -7,8 +7,8 @@ import election_bench as eb
 import pandas as pd
 import pytest
 
-from bench.report.all_cells import list_lines
-from bench.report.html_report import build_report
+from bench.report.page.all_cells import list_lines
+from bench.report.page.html_report import build_report
 from bench.report.plots import render
 from bench.report.plots.drawing.panel import MAX_DOTS
 from bench.report.plots.drawing.style import FAILURE_COLOUR

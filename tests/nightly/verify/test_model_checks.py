@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
+from bench.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.verify.conformance.model_checks import check_interleavings, sample_quorums
 from tests.helpers.commands import bench
 

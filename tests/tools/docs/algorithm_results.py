@@ -16,13 +16,13 @@ from bench.report.data.conditions import Stage
 from bench.report.data.load import load_results
 from bench.report.data.measures import DETECTION, DOWNTIME, LATENCY, MESSAGES, Measure
 from bench.report.data.results import Results
-from bench.report.markdown_summary import format_grid
 from bench.report.table.caveats import list_caveats, name_those
 from bench.report.table.cells import Caveat, Cell
 from bench.report.table.details import make_detail_grid
 from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import list_sections
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
+from bench.report.text.markdown_summary import format_grid
 from bench.trial.format_names_and_units import (
     fault_title,
     format_ms,

@@ -14,9 +14,9 @@ import matplotlib as mpl
 from matplotlib.figure import Figure
 from matplotlib.patches import Rectangle
 
+from bench.plotting.figure_style_and_save import FIGURE_STYLE, GREY, save_figure
 from bench.services.harness.effects import missing_effect
 from bench.services.harness.options_and_rows import min_fault_duration
-from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY, save_figure
 from bench.trial.format_names_and_units import NOT_TESTED
 from bench.trial.row import SystemTrial
 from tests.tools.docs.formatting import format_number, format_table

@@ -17,7 +17,7 @@ from typing import Any
 from PIL import Image
 from playwright.sync_api import sync_playwright
 
-from bench.report.html_report import build_report
+from bench.report.page.html_report import build_report
 from tests import ROOT
 from tests.browser.conftest import CHROMIUM, NO_CHROMIUM
 

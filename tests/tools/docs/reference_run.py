@@ -11,8 +11,8 @@ import sys
 from pathlib import Path
 
 from bench.report.data.load import load_results
-from bench.report.embedded_traces import list_played
-from bench.report.html_report import build_report
+from bench.report.page.embedded_traces import list_played
+from bench.report.page.html_report import build_report
 from tests import ROOT
 
 REFERENCE = ROOT / "results" / "reference"

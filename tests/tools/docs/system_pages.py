@@ -16,10 +16,10 @@ import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
+from bench.plotting.figure_style_and_save import FIGURE_STYLE, GREY, save_figure
 from bench.report.data.grouping import needs_quorum
 from bench.report.data.load import load_results
 from bench.services.catalogue import RECIPES, SYSTEMS
-from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY, save_figure
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import NOT_TESTED
 from tests.tools.docs.system_cells import (

@@ -5,7 +5,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
-from bench.report.diff.comparison import Comparison
+from bench.report.compare.comparison import Comparison
 from bench.report.systems import claims
 from tests.tools.fuzz_claims.lines import Line, doubt_line, find_void
 from tests.tools.fuzz_claims.places import (

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from bench.report.all_cells import tabulate_everything
 from bench.report.data.results import Results
+from bench.report.page.all_cells import tabulate_everything
 from bench.report.systems import text_table
 from tests.helpers.fake_runs import read_lines
 from tests.tools.fuzz_claims.lines import Line

@@ -12,13 +12,13 @@ from typing import NamedTuple
 
 from bench.commands.run import RunVerdict
 from bench.errors import BadInputError
+from bench.report.compare.compare import compare_results
+from bench.report.compare.comparison import Comparison
+from bench.report.compare.output import describe_changes
+from bench.report.compare.paired_cells import overlay_runs
 from bench.report.data.load import load_results
 from bench.report.data.measures import LATENCY, MESSAGES
 from bench.report.data.results import Results
-from bench.report.diff.compare import compare_results
-from bench.report.diff.comparison import Comparison
-from bench.report.diff.output import describe_changes
-from bench.report.diff.paired_cells import overlay_runs
 from bench.report.narrative.run_metadata import format_unfinished
 from bench.report.systems import recipe_rating as recipes
 from bench.report.systems.advice import answer_service

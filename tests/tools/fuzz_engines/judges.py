@@ -18,8 +18,8 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
-from bench.regress.oracle.checked_simulation import CheckedSimulator
-from bench.regress.oracle.theorem_check import Runner, measure_trial
+from bench.oracle.checked_simulation import CheckedSimulator
+from bench.oracle.theorem_check import Runner, measure_trial
 from bench.trace.narration import name_by_ids
 from bench.trial.faults.parser import parse_joined
 from bench.trial.judge_election import may_fail

@@ -33,7 +33,7 @@ from bench.commands.calibrate.reference_programs import compile_c, measure_comma
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.measure_hop_bound import BURST, HOP_ALGORITHM, make_fault_free_scenario, observe
 from bench.engines.simulate.run_trial import Simulate
-from bench.regress.oracle.theorem_check import measure_trial
+from bench.oracle.theorem_check import measure_trial
 from bench.trial.external.node import load_program
 from bench.trial.ids_initiators_seed import shuffle_ids
 from bench.trial.scenario import Scenario

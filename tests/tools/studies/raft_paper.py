@@ -14,7 +14,7 @@ from matplotlib.figure import Figure
 
 from bench._support.text_tables import as_markdown, make_table
 from bench.errors import BadInputError
-from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY, save_figure
+from bench.plotting.figure_style_and_save import FIGURE_STYLE, GREY, save_figure
 from bench.trial.network.latency import seconds
 
 QUANTILES = (0, 0.1, 0.5, 0.9, 0.99, 1)

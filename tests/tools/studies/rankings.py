@@ -25,9 +25,9 @@ from bench.report.data.results import Results
 from bench.report.table.cells import Cell
 from bench.report.table.findings import list_findings
 from bench.report.table.sheets import list_sheets
-from bench.runs.grids import join_grids
-from bench.runs.profiles import read_profile
-from bench.runs.settings import choose_settings
+from bench.runs.options.grids import join_grids
+from bench.runs.options.profiles import read_profile
+from bench.runs.options.settings import choose_settings
 from bench.runs.start_or_resume import start_run
 from bench.runs.sweep import sweep
 from bench.trial.faults.catalogue import partition_of

@@ -20,9 +20,9 @@ import msgspec
 
 from bench._support.host.adaptive_pool import run_concurrently
 from bench.engines.base.interface import Planned, Settings
-from bench.report.html_report import build_report
+from bench.report.page.html_report import build_report
+from bench.runs.options.settings import make_settings, read_profile
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings, read_profile
 from bench.runs.start_or_resume import git_revision, start_run
 from bench.runs.storage.reader import read_rows
 from bench.runs.storage.writer import Run

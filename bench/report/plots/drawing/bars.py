@@ -12,6 +12,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Rectangle
 from matplotlib.transforms import offset_copy
 
+from bench.plotting.figure_style_and_save import GREY
 from bench.report.plots.drawing.layout import POINTS, Heading, make_panel_figure
 from bench.report.plots.drawing.page_figure import (
     CHARACTER,
@@ -22,7 +23,6 @@ from bench.report.plots.drawing.page_figure import (
     measure_labels,
 )
 from bench.report.plots.drawing.style import ON_OUTCOME
-from bench.trace.figure_style_and_save import GREY
 
 SIDE = 0.12  # inches, like the next four: the margin on the left of a panel
 LINE_HEIGHT = 0.18

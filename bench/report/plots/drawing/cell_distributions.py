@@ -6,13 +6,13 @@ from typing import Any
 import numpy as np
 from matplotlib.axes import Axes
 
+from bench.plotting.figure_style_and_save import GREY
 from bench.report.data.grouping import Values
 from bench.report.plots.drawing.layout import ALGORITHM_GID_PREFIX
 from bench.report.plots.drawing.scales import MARGIN, autoscale, is_unused, set_measure_scale
 from bench.report.plots.drawing.style import COLOURS, MARKERS, Style
 from bench.report.table.by_axis import AxisTable, Curve, Panel, Point
 from bench.report.table.captions import label_measure
-from bench.trace.figure_style_and_save import GREY
 
 MAX_STEPS = 200  # of a curve, besides its tail; more would only make the file larger
 TAIL_STEPS = 20

@@ -20,13 +20,13 @@ from matplotlib.text import Text
 from matplotlib.ticker import FixedLocator, LogLocator, NullLocator
 from matplotlib.transforms import offset_copy
 
+from bench.plotting.figure_style_and_save import GREY
 from bench.report.data.aggregates import tally_trials
 from bench.report.data.grouping import CELL_COLUMNS
 from bench.report.data.results import Results
 from bench.report.narrative.clocks import name_clocks
 from bench.report.plots.drawing.style import Style, algorithm_style, darken
 from bench.report.table.by_axis import AxisTable
-from bench.trace.figure_style_and_save import GREY
 from bench.trial.format_names_and_units import ENGINE_LABELS, capitalize, format_trial_counts
 
 ALGORITHM_GID_PREFIX = "of:"  # prefix of the SVG id of whatever belongs to an algorithm

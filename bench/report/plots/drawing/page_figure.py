@@ -11,6 +11,7 @@ from matplotlib.font_manager import FontProperties
 from matplotlib.textpath import text_to_path
 
 from bench._support.text_files import escape_controls
+from bench.plotting.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.report.data.grouping import own_topologies
 from bench.report.data.measures import IDLE_MESSAGES, LATENCY
 from bench.report.data.statistic import MEAN
@@ -51,7 +52,6 @@ from bench.report.table.captions import (
     format_title,
     label_measure,
 )
-from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.trial.format_names_and_units import capitalize_title, name_some
 from bench.trial.network.topology import shorten
 

@@ -16,6 +16,7 @@ from matplotlib.path import Path
 from matplotlib.textpath import TextPath
 from matplotlib.transforms import ScaledTranslation
 
+from bench.plotting.figure_style_and_save import GREY
 from bench.report.data.grouping import Values
 from bench.report.data.measures import ELECTED, SUCCEEDED, Caveat
 from bench.report.data.statistic import MEAN, MEDIAN
@@ -34,7 +35,6 @@ from bench.report.plots.drawing.scales import (
 from bench.report.plots.drawing.style import Style, line_weight
 from bench.report.table.by_axis import Curve, Panel, Point
 from bench.report.table.captions import label_measure
-from bench.trace.figure_style_and_save import GREY
 
 FAILED_HEIGHT = 0.96  # of the crosses for cells without a value, as a fraction of the axes
 MAX_SHIFT = 16  # points between the first and the last of curves that stand side by side

@@ -21,10 +21,10 @@ from matplotlib.colors import to_hex, to_rgb
 from matplotlib.figure import Figure
 
 from algorithms import ALGORITHMS
+from bench.plotting.figure_style_and_save import FIGURE_STYLE, GREY
+from bench.plotting.missing_glyphs import collect_missing_glyphs
 from bench.report.data.results import Results
 from bench.report.table.outcomes import Outcome
-from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY
-from bench.trace.missing_glyphs import collect_missing_glyphs
 from bench.trial.resolve import is_users_code
 
 # Light axes, so that only the data is dark

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from typing import NamedTuple
 from xml.etree import ElementTree
 
+from bench.plotting.figure_style_and_save import GREY
 from bench.report.plots.drawing.layout import ALGORITHM_GID_PREFIX, Box
 from bench.report.plots.drawing.style import FAILURE_COLOUR
-from bench.trace.figure_style_and_save import GREY
 
 SVG_NAMESPACE = "{http://www.w3.org/2000/svg}"
 XLINK_HREF = "{http://www.w3.org/1999/xlink}href"

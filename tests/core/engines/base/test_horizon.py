@@ -7,11 +7,11 @@ from algorithms import ALGORITHMS
 from algorithms.model import number
 from bench.engines.base.horizon import choose_horizon
 from bench.engines.simulate.run_trial import Simulate
+from bench.runs.options.settings import make_settings
+from bench.runs.options.stored_settings import check_resumed
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.run_warnings import explain_horizon
-from bench.runs.settings import make_settings
 from bench.runs.storage.manifest import Manifest
-from bench.runs.stored_settings import check_resumed
 from bench.trial.measure_row import make_row
 
 GRID = {"engine": "simulate", "algorithms": "raft", "nodes": "3", "faults": "none", "delta": "1ms", "trials": "1"}

@@ -1,7 +1,7 @@
 """The most messages of a trial on real processes: heartbeats and many faults are no endless election."""
 
+from bench.runs.options.settings import make_settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings
 
 
 def find_limit(**options: str) -> int:

@@ -12,8 +12,8 @@ from bench.engines.processes.ipc.log_records import CAUGHT_UP, ELECT, EPOCH, REC
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.scheduler import mostly_waits, waits_for_links
 from bench.engines.simulate.run_trial import Simulate
+from bench.runs.options.settings import make_settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings
 from bench.trial.execution_record import FOREVER, EventKind, FiredFault, PauseInterval
 from bench.trial.failure_detector import parse_detector
 from bench.trial.measure_row import make_row, measure_wait

@@ -11,7 +11,7 @@ from bench.engines.simulate.engine import SimulateEngine
 from bench.engines.simulate.fast_loop import FastSimulation
 from bench.engines.simulate.run_trial import Simulate, make_simulation
 from bench.engines.simulate.simulation import Simulation
-from bench.regress.oracle.random_scenarios import draw_scenarios as draw_any
+from bench.oracle.random_scenarios import draw_scenarios as draw_any
 from bench.trial.faults.parser import Fault, parse_fault
 from bench.trial.judge_election import may_fail, was_disconnected
 from bench.trial.measure_row import make_row

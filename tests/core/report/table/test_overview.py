@@ -4,8 +4,8 @@ import pytest
 from rich.console import Console
 
 from bench import api
+from bench.report.compare.paired_cells import overlay_runs
 from bench.report.data.load import load_results
-from bench.report.diff.paired_cells import overlay_runs
 from bench.report.plots.drawing.style import FAILURE_COLOUR
 from bench.report.table.findings import list_findings
 from bench.report.table.grids import Entry, Grid, Tone
@@ -13,8 +13,8 @@ from bench.report.table.overview import make_overview
 from bench.report.table.pattern_cells import Property
 from bench.report.table.pattern_grids import list_pattern_grids
 from bench.report.table.patterns import make_pattern_chart
-from bench.report.terminal_summary import summary_table
-from bench.report.text_blocks import list_blocks
+from bench.report.text.terminal_summary import summary_table
+from bench.report.text.text_blocks import list_blocks
 from tests.helpers.written_runs import FAILED, run_of, served, trials
 
 CRASH = {"fault": "leader-crash", "failover_s": 0.1, **served(0.2)}

@@ -5,9 +5,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from bench.runs.options.settings import choose_settings
 from bench.runs.plan import duration_estimate
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import choose_settings
 
 
 @pytest.mark.parametrize(("exponent", "largest"), [(0, 1), (1, 100), (2, 10_000), (3, 8_000 * 25)])

@@ -8,10 +8,10 @@ import pytest
 from bench.errors import BadInputError
 from bench.report.table.cut_chart import list_cut_charts
 from bench.report.table.findings import list_findings
-from bench.report.terminal_cuts import format_cut_charts
+from bench.report.text.terminal_cuts import format_cut_charts
+from bench.runs.options.settings import choose_settings
 from bench.runs.plan.duration_estimate import LOG_COST, Estimate
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import choose_settings
 from bench.runs.single_trial import read_trace, rerun_trial, single_trial_settings
 from bench.runs.storage.reader import read_rows, stored_events
 from bench.trial.faults.cut_shapes import list_shapes

@@ -3,9 +3,9 @@
 import pytest
 
 from bench.errors import BadInputError
+from bench.runs.options.settings import choose_settings, make_settings
+from bench.runs.options.stored_settings import check_resumed, options_of
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import choose_settings, make_settings
-from bench.runs.stored_settings import check_resumed, options_of
 
 
 def settings_for(*param, **options):

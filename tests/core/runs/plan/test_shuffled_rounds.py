@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from bench.runs.options.settings import make_settings
 from bench.runs.plan.shuffled_rounds import ROUNDS, round_of, shuffle
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings
 from bench.runs.storage.reader import read_manifest, read_rows
 from tests.helpers.commands import bench
 

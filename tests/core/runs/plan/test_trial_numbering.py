@@ -7,8 +7,8 @@ import pytest
 from bench.api import run
 from bench.engines.base.interface import Settings
 from bench.errors import BadInputError
+from bench.runs.options.settings import choose_settings
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import choose_settings
 
 
 def test_a_run_of_which_nothing_can_run_is_bad_input(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

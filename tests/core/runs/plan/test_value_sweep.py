@@ -3,10 +3,10 @@
 import pytest
 
 from bench.errors import BadInputError
+from bench.runs.options.settings import apply_profile, read_profile
+from bench.runs.options.stored_settings import check_resumed
 from bench.runs.plan.value_sweep import expand_faults
-from bench.runs.settings import apply_profile, read_profile
 from bench.runs.single_trial import single_trial_settings
-from bench.runs.stored_settings import check_resumed
 
 SMALL = {"algorithms": "bully", "nodes": "4", "engine": "simulate", "faults": "none"}
 

@@ -6,8 +6,8 @@ import pytest
 
 from bench import api
 from bench.errors import BadInputError
+from bench.runs.options.settings import choose_settings
 from bench.runs.projection.projections import ProjectedCell, Projections
-from bench.runs.settings import choose_settings
 from tests.helpers.projected_run import projected_run
 
 

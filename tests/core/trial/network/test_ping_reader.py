@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from bench.runs.settings import make_settings
+from bench.runs.options.settings import make_settings
 from bench.trial.network.latency import choose_delta, make_link_sampler, read_file
 from tests.helpers.in_process import refusal
 from tests.helpers.latency_files import save

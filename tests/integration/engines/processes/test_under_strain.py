@@ -19,7 +19,7 @@ from bench.engines.processes.ipc.launcher_protocol import Open
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.launcher_pool import LauncherPool
 from bench.errors import HarnessError
-from bench.regress.oracle.theorem_check import compare_with_theory
+from bench.oracle.theorem_check import compare_with_theory
 from bench.trial.faults.parser import parse_joined
 from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario

@@ -13,7 +13,7 @@ import psutil
 import pytest
 
 from bench._support.host.platforms import IS_LINUX
-from bench.runs.settings import choose_settings
+from bench.runs.options.settings import choose_settings
 from tests import ROOT
 from tests.helpers.waiting import wait_until
 

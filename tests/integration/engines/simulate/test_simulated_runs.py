@@ -13,7 +13,7 @@ import msgspec
 
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
-from bench.regress.oracle.theorem_check import schedule_dependent_kinds
+from bench.oracle.theorem_check import schedule_dependent_kinds
 from bench.trial.ids_initiators_seed import shuffle_ids
 from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario, find_algorithm

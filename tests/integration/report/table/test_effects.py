@@ -4,8 +4,8 @@ import pytest
 
 from bench import api
 from bench.errors import BadInputError
-from bench.report.diff.compare import compare_results
-from bench.report.diff.paired_cells import overlay_runs
+from bench.report.compare.compare import compare_results
+from bench.report.compare.paired_cells import overlay_runs
 from bench.report.export import export
 from bench.report.plots.render import list_figures
 from bench.report.table.axis_summary import summarise_sweep

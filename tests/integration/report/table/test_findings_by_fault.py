@@ -3,8 +3,8 @@
 import pytest
 
 from bench.report.data.load import load_results
-from bench.report.markdown_summary import list_markdown_parts
-from bench.report.page_folds import collect_folded_tables
+from bench.report.page.page_folds import collect_folded_tables
+from bench.report.text.markdown_summary import list_markdown_parts
 from bench.trial.labels import MAJORITY
 from tests.helpers.written_reports import CRASH, ISOLATED, SPLIT, TEXTBOOK, say
 from tests.helpers.written_runs import FAILED, SIMULATED, served, trials

@@ -11,7 +11,7 @@ from bench.report.plots.render import list_figures
 from bench.report.table.condition_phrases import format_headline
 from bench.report.table.sections import list_sections
 from bench.report.table.sheets import default_sheet, list_sheets
-from bench.report.terminal_summary import summary_table
+from bench.report.text.terminal_summary import summary_table
 from tests import ROOT
 from tests.helpers.written_runs import run_of, trials
 

@@ -4,7 +4,7 @@ import pytest
 
 from bench.report.table.growth import FOUND_NOTE
 from bench.report.table.sheets import list_sheets
-from bench.report.text_blocks import list_blocks
+from bench.report.text.text_blocks import list_blocks
 from tests.helpers.written_runs import run_of, trials
 
 CRASH = {"fault": "leader-crash", "faults_planned": 1, "faults_fired": 1}

@@ -11,14 +11,14 @@ from bench.report.data import measures
 from bench.report.data.conditions import Stage
 from bench.report.data.load import load_results
 from bench.report.data.measures import DOWNTIME, FAILOVER, HOPS, LATENCY, MESSAGES, Caveat, Measure
-from bench.report.html_report import build_report
-from bench.report.markdown_summary import list_markdown_parts
+from bench.report.page.html_report import build_report
 from bench.report.table.caveats import list_caveats
 from bench.report.table.overview import make_overview
 from bench.report.table.sections import list_sections
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.table.warnings import list_warnings
-from bench.report.terminal_summary import summary_table
+from bench.report.text.markdown_summary import list_markdown_parts
+from bench.report.text.terminal_summary import summary_table
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_reports import LOW, NEAR, best, sheet_of
 from tests.helpers.written_runs import run_of, trials

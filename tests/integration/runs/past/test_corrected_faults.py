@@ -8,9 +8,9 @@ from contextlib import chdir
 import pytest
 
 from bench import api
+from bench.report.compare.compare import compare_runs
+from bench.report.compare.comparison import Difference
 from bench.report.data.load import load_results
-from bench.report.diff.compare import compare_runs
-from bench.report.diff.comparison import Difference
 from tests import ROOT
 from tests.helpers.in_process import succeed
 from tests.helpers.stored_runs import copy_as_unedited

@@ -3,11 +3,11 @@
 import pytest
 from msgspec.structs import replace
 
+from bench.report.compare.compare import compare_runs
+from bench.report.compare.comparison import Difference
 from bench.report.data.load import load_results
-from bench.report.diff.compare import compare_runs
-from bench.report.diff.comparison import Difference
+from bench.runs.past.stored_trials import describe_corrections
 from bench.runs.storage.reader import read_manifest, read_rows
-from bench.runs.stored_trials import describe_corrections
 from tests import ROOT
 from tests.helpers.in_process import succeed
 from tests.helpers.stored_runs import copy_as_unedited, repeat_run

@@ -5,9 +5,9 @@ import shutil
 
 import pytest
 
+from bench.report.compare.compare import compare_runs
+from bench.report.compare.comparison import Difference
 from bench.report.data.load import load_results
-from bench.report.diff.compare import compare_runs
-from bench.report.diff.comparison import Difference
 from bench.runs.single_trial import rerun_trial
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.trial.resolve import forget_loaded

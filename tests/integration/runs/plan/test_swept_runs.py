@@ -3,7 +3,7 @@
 import pytest
 
 from bench import api
-from bench.report.diff.compare import compare_results
+from bench.report.compare.compare import compare_results
 from tests import ROOT
 
 

@@ -6,9 +6,9 @@ from pathlib import Path
 import msgspec
 import pytest
 
+from bench.runs.options.settings import make_settings
 from bench.runs.plan.time_budget import MIN_TRIALS, TimeBudget
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings
 from bench.runs.storage.reader import read_rows
 from tests.helpers.commands import bench
 from tests.helpers.in_process import refusal

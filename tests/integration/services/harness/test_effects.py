@@ -8,9 +8,9 @@ import pytest
 from bench import services
 from bench.report.systems.failover_matrix import list_matrix_cells
 from bench.report.systems.text_table import list_systems
+from bench.runs.options.settings import make_settings
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.run_warnings import RunWarnings
-from bench.runs.settings import make_settings
 from bench.services.harness.options_and_rows import make_request, make_system_scenario
 from bench.trial.faults.plan import Crash, Rest
 from bench.trial.row import SystemTrial

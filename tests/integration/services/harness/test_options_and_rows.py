@@ -12,9 +12,9 @@ import pytest
 import bench.services as services
 from bench.engines.base.interface import Job, Settings
 from bench.errors import BadInputError, ElectionBenchWarning
+from bench.runs.options.settings import make_settings, read_profile
+from bench.runs.options.stored_settings import options_of
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.settings import make_settings, read_profile
-from bench.runs.stored_settings import options_of
 from bench.services.catalogue import RECIPES, SYSTEMS
 from bench.services.harness.options_and_rows import (
     lease_duration,

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
+from bench.oracle.checked_simulation import CheckedSimulator, NonconformingError
 from bench.verify.conformance.invariants import RerunError
 from bench.verify.conformance.main import checks
 from tests.helpers.nightly import parametrize

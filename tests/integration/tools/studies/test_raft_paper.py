@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 from bench import api
-from bench.runs.profiles import PROFILES
+from bench.runs.options.profiles import PROFILES
 from tests.helpers.commands import run_command
 from tests.tools.studies.raft_paper import PUBLISHED, draw_curves, write_tables
 

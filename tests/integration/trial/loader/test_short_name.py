@@ -8,10 +8,10 @@ import pytest
 
 from bench._support import process_setup
 from bench.errors import BadInputError, LoadError
-from bench.regress.oracle.checked_simulation import CheckedSimulator, NonconformingError
-from bench.runs.settings import make_settings
+from bench.oracle.checked_simulation import CheckedSimulator, NonconformingError
+from bench.runs.options.settings import make_settings
+from bench.runs.options.stored_settings import check_resumed, settings_of
 from bench.runs.storage.manifest import Manifest
-from bench.runs.stored_settings import check_resumed, settings_of
 from bench.trial.loader.infer_class_name import parse_algorithm_classes
 from bench.trial.resolve import find_algorithm
 from bench.verify.conformance import grade_submissions

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from bench.report.all_cells import tabulate_everything
 from bench.report.data.load import load_results
-from bench.report.terminal_summary import summary_table
+from bench.report.page.all_cells import tabulate_everything
+from bench.report.text.terminal_summary import summary_table
 from tests.helpers.cuts import run_cuts
 
 

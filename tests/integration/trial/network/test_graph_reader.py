@@ -7,7 +7,7 @@ import pytest
 
 from bench.errors import LoadError
 from bench.report.plots.drawing.graph_layout import lay_out
-from bench.runs.python_objects import make_name
+from bench.runs.options.python_objects import make_name
 from bench.trial.network import graph_reader
 from bench.trial.network.graph import Graph
 from bench.trial.network.graph_reader import convert_graph, describe_graph, read_graph

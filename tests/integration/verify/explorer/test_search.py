@@ -285,11 +285,11 @@ def test_what_is_wrong_behind_a_dropped_frame_can_be_replayed(monkeypatch: pytes
 
 
 def forget_epoch(self: Bully, record: Message | None) -> None:
-    self.begin()
+    self._hold_election()
 
 
 def forget_vote(self: Raft, record: Message | None) -> None:
-    self.wait()
+    self._reset_election_timer()
 
 
 @parametrize(

@@ -17,8 +17,8 @@ import matplotlib as mpl
 import pandas as pd
 from matplotlib.figure import Figure
 
+from bench.plotting.figure_style_and_save import FIGURE_STYLE, GREY, save_figure
 from bench.report.data.statistic import median_interval
-from bench.trace.figure_style_and_save import FIGURE_STYLE, GREY, save_figure
 from tests import BIN, ROOT
 from tests.tools.studies.papers import format_table
 

@@ -1,0 +1,479 @@
+"""Format a comparison of two runs as text, as a table and as a figure."""
+
+import textwrap
+from collections import Counter
+from collections.abc import Iterator
+from itertools import cycle
+from statistics import geometric_mean
+from typing import Any
+
+import matplotlib as mpl
+import numpy as np
+import rich.box
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
+from rich.table import Table
+from rich.text import Text
+
+from bench._support.escaping import escape_markdown, quote_markdown
+from bench._support.plural import pluralize
+from bench._support.shell_commands import format_command
+from bench._support.text_tables import as_markdown
+from bench._support.verdict import Decision, Verdict
+from bench.plotting.figure_style_and_save import FIGURE_STYLE, GREY
+from bench.report.compare.by_algorithm import describe_algorithms, format_failures
+from bench.report.compare.comparison import (
+    COMPARED,
+    TIME_COLUMNS,
+    ComparedValue,
+    Comparison,
+    Difference,
+)
+from bench.report.compare.names import MEASURE_LABELS, name_algorithm, name_fault, name_measure
+from bench.report.compare.significance import ALPHA
+from bench.report.data.classification import FAILURES, WORST_FIRST, Outcome
+from bench.report.data.grouping import CellKey
+from bench.report.data.measures import MESSAGES
+from bench.report.plots.drawing.style import algorithm_style
+from bench.runs.storage.rerun_commands import format_replay
+from bench.trial.format_names_and_units import format_count, format_ms
+
+CHANGE_HEADINGS = (
+    "algorithm",
+    "n",
+    "fault",
+    "what",
+    "before",
+    "after",
+    "after / before",
+    "verdict",
+)
+# How the first line of the Markdown names a bad change
+BAD = {
+    Difference.SLOWER: "Slower (not a failure)",
+    Difference.UNCLEAR: "Perhaps worse",
+    Difference.WORSE: "Worse",
+}
+TEST = "samples are compared by the Mann–Whitney U test and the sign test, with Holm's correction"
+# The lines of the summary
+EXACT = "exact counts by message type"
+SAFETY = "safety and liveness"
+SAMPLED = {column: MEASURE_LABELS[column] for column in COMPARED}
+SAMPLED[MESSAGES.column] = "schedule-dependent messages"
+MAX_OUTCOMES = 5  # that the summary names
+MAX_ROWS = 8  # of the table, in the terminal and in Markdown
+MAX_TITLE_CHARS = 34  # in one line above a panel
+MARKERS = dict(zip(TIME_COLUMNS, cycle("soP^Dv<>")))
+
+
+# -- in words ------------------------------------------------------------------------------------
+
+
+def describe_changes(comparison: Comparison) -> list[str]:
+    """Summarize a comparison: one line for each measure, then notes on the runs."""
+    lines = []
+    for name in (EXACT, *SAMPLED.values(), SAFETY):
+        if changes := [change for change in comparison.counted if _name_group(change) == name]:
+            lines.append(f"{name}: {_sum_up(changes)}{_format_mean(comparison, changes)}")
+    lines += _describe_outcomes(comparison)
+    if any(not np.isnan(change.p) for change in comparison.shown):
+        lines.append(f"{TEST}: p < {ALPHA}")
+    gaps = [f"NOT COMPARED: {gap}" for gap in comparison.gaps]
+    return lines + _list_notes(comparison) + gaps
+
+
+def _list_notes(comparison: Comparison) -> list[str]:
+    return [*comparison.notes, *comparison.caveats]
+
+
+def _describe_outcomes(comparison: Comparison) -> list[str]:
+    """Name the cells whose outcome has changed, the worst first."""
+    changes = sorted(comparison.outcomes, key=lambda new: WORST_FIRST.index(new.after.outcome))
+    lines = []
+    for cell, before, after in changes[:MAX_OUTCOMES]:
+        then, now = (", ".join(ending.details) for ending in (before, after))
+        lines.append(f"outcome of {_name_cell(comparison, cell)}: {now}, was {then}")
+    if others := len(changes[MAX_OUTCOMES:]):
+        lines.append(f"another outcome in {pluralize(others, 'more cell')}; --json lists all")
+    return lines
+
+
+def _name_cell(comparison: Comparison, cell: CellKey) -> str:
+    name = name_algorithm(comparison, cell.algorithm, cell.parameters)
+    return f"{name}, {cell.n} nodes, {name_fault(comparison, cell)}"
+
+
+def _name_group(change: ComparedValue) -> str:
+    """Return the key of the summary line to which a change belongs."""
+    if change.pairs[1]:
+        return EXACT
+    return SAFETY if change.what in FAILURES else SAMPLED[change.what]
+
+
+def _sum_up(changes: list[ComparedValue]) -> str:
+    """Summarize how many values of one measure changed."""
+    verdicts = Counter(change.verdict for change in changes)
+    parts = [f"{verdicts[it]} {it}" for it in Difference if verdicts[it] and it != Difference.SAME]
+    return f"{len(changes)} compared, {', '.join(parts) or 'none differs'}"
+
+
+def _format_mean(comparison: Comparison, changes: list[ComparedValue]) -> str:
+    """Format the mean ratio of one measure; an empty string if it would leave out a cell."""
+    what = changes[0].what
+    if what in comparison.one_sided or all(np.isnan(it.ratio) for it in changes):
+        return ""
+    ratios = [_get_ratio(change) for change in changes]
+    if np.isnan(ratios).any():
+        return ""
+    measure = "long" if what in TIME_COLUMNS else "much"
+    return f", {geometric_mean(ratios):.2f} times as {measure} (geometric mean)"
+
+
+def _get_ratio(change: ComparedValue) -> float:
+    stays_zero = change.verdict is Difference.SAME and change.before == change.after == 0
+    return 1.0 if stays_zero else change.ratio
+
+
+# -- the verdict ---------------------------------------------------------------------------------
+
+
+def judge_comparison(comparison: Comparison) -> Verdict:
+    """Return FAIL for a regression, INCONCLUSIVE if something could not be compared, else PASS."""
+    verdicts = Counter(change.verdict for change in comparison.shown)
+    worst = _find_worst(comparison)
+    if worst is not None and worst.verdict == Difference.WORSE:
+        reason = _describe_regression(comparison, worst)
+        if verdicts[Difference.WORSE] > 1:
+            reason += f" ({verdicts[Difference.WORSE]} regressions in all)"
+        return Verdict(Decision.FAIL, "; ".join([reason, *_list_context(comparison, worst)]))
+    if comparison.gaps:
+        reasons = comparison.gaps[:1]
+        # A failure that is unclear has a gap of its own
+        if worst is None or worst.what not in FAILURES:
+            reasons += _describe_noisy_failure(comparison)
+        return Verdict(Decision.INCONCLUSIVE, "; ".join(reasons))
+    reason = f"no regression in {len(comparison.counted):,} compared values"
+    return Verdict(Decision.PASS, "; ".join([reason, *_list_caveats(comparison)]))
+
+
+def _describe_regression(comparison: Comparison, change: ComparedValue) -> str:
+    if change.what not in FAILURES or not change.pooled:
+        return f"{_name_value(comparison, change)}: {_format_growth(change)}{_format_pool(change)}"
+    # One cell of such a pool may have a single trial, which shows nothing
+    variant = change.cell[:2]
+    pool = [it for it in comparison.changes if it.what == change.what and it.cell[:2] == variant]
+    what = f"{name_measure(change)} of {name_algorithm(comparison, *variant)}"
+    return f"{what}: {format_failures(pool)}{_format_pool(change)}"
+
+
+def _list_context(comparison: Comparison, worst: ComparedValue) -> Iterator[str]:
+    """Yield what may matter more than the `worst` regression, or explain it."""
+    if worst.what not in FAILURES:
+        yield from _describe_noisy_failure(comparison)
+        failures = [it for it in comparison.shown if it.what in FAILURES]
+        if repaired := next((it for it in failures if it.verdict is Difference.BETTER), None):
+            yield f"but {name_measure(repaired)} {_format_growth(repaired)}"
+    if comparison.other_networks:
+        yield f"the network has changed, too: {', '.join(comparison.other_networks)}"
+
+
+def _list_caveats(comparison: Comparison) -> Iterator[str]:
+    """Yield what a PASS does not rule out."""
+    if slower := sum(change.verdict is Difference.SLOWER for change in comparison.shown):
+        yield f"{slower} slower, which does not fail"
+    yield from _describe_noisy_failure(comparison)
+    yield from comparison.caveats
+    if largest := comparison.largest_noisy_rise:
+        counts = pluralize(comparison.noisy_rises, "message count")
+        means = f"from {format_count(largest.before)} to {format_count(largest.after)}"
+        rise = f"the largest rise: {name_measure(largest)}, {means} on average"
+        yield f"{counts} rose within noise, which more trials would test ({rise})"
+    if comparison.outcomes:
+        yield f"another outcome in {pluralize(len(comparison.outcomes), 'cell')}"
+    if comparison.unpaired:
+        yield f"the trials of {pluralize(comparison.unpaired, 'cell')} are not paired"
+    if comparison.untimed:
+        yield f"too few trials for the times of {pluralize(comparison.untimed, 'cell')}"
+    if comparison.missing:
+        yield f"{comparison.after} lacks {pluralize(comparison.missing, 'cell')}"
+
+
+def _describe_noisy_failure(comparison: Comparison) -> Iterator[str]:
+    """Yield the failure that has become more frequent by the most, if chance can explain that."""
+    failures = [it for it in comparison.shown if it.what in FAILURES]
+    noisy = (it for it in failures if it.verdict is Difference.SAME)
+    worst = max(noisy, key=lambda it: it.added_failures, default=None)
+    if worst is not None and worst.added_failures > 0:
+        yield f"{name_measure(worst)} {_format_growth(worst)}, which more trials would test"
+
+
+def make_json(comparison: Comparison) -> dict[str, Any]:
+    """Return the object of `compare --json`. Times are in seconds, and NaN encodes as null."""
+    values = []
+    for change in comparison.changes:
+        cell = change.cell._asdict() | {"n": int(change.cell.n)}
+        measure = MEASURE_LABELS.get(change.what, change.what).removesuffix(", ms")
+        numbers = ("before", "after", "ratio", "low", "high", "p")
+        found = {name: float(getattr(change, name)) for name in numbers}
+        judged = {"change": change.verdict, "pooled": change.pooled}
+        values.append({**cell, "measure": measure, **found, **judged})
+    outcomes = []
+    for place, before, after in comparison.outcomes:
+        cell = place._asdict() | {"n": int(place.n)}
+        outcomes.append({**cell, "before": before.outcome.value, "after": after.outcome.value})
+    return {
+        **judge_comparison(comparison).as_json(),
+        "before": comparison.before,
+        "after": comparison.after,
+        "summary": describe_algorithms(comparison),
+        "values": values,
+        "outcomes": outcomes,
+        "notes": _list_notes(comparison),
+        "not_compared": comparison.gaps,
+    }
+
+
+# -- as a table ----------------------------------------------------------------------------------
+
+
+def changed_table(comparison: Comparison, max_rows: int | None = None) -> Table:
+    """Format the changes as a table. If there are over `max_rows`, it has only the worst."""
+    title = Text(f"{comparison.before} and {comparison.after}")
+    table = Table(*CHANGE_HEADINGS, box=rich.box.SIMPLE, title=title, caption_justify="left")
+    # The shapes of `cut:every` are single long words that differ at their ends
+    table.columns[CHANGE_HEADINGS.index("fault")].overflow = "fold"
+    changes = [it for it in comparison.shown if it.verdict != Difference.SAME]
+    if max_rows is not None and len(changes) > max_rows:
+        table.caption = f"These are the {max_rows} worst of {len(changes):,} rows; --json has all."
+        changes = sorted(changes, key=_weigh, reverse=True)[:max_rows]
+    for change in changes:
+        row = map(Text, _list_fields(change, comparison))
+        style = "bold red" if change.verdict == Difference.WORSE else ""
+        table.add_row(*row, style=style)
+    return table
+
+
+def _list_fields(change: ComparedValue, comparison: Comparison) -> tuple[str, ...]:
+    """Return the cells of a change's table row, under `CHANGE_HEADINGS`."""
+    cell = change.cell
+    verdict = change.verdict.upper() if change.verdict == Difference.WORSE else change.verdict
+    write = _format_time if change.what in TIME_COLUMNS else format_count
+    return (
+        name_algorithm(comparison, cell.algorithm, cell.parameters),
+        str(cell.n),
+        name_fault(comparison, cell),
+        name_measure(change),
+        write(change.before),
+        write(change.after),
+        _format_ratio(change),
+        verdict + _format_pool(change),
+    )
+
+
+def _format_time(seconds: float) -> str:
+    return Outcome.NO_LEADER.value if np.isinf(seconds) else format_ms(seconds)
+
+
+def _format_ratio(change: ComparedValue) -> str:
+    """Format the ratio by which a value changed, and its uncertainty."""
+    differ, size = change.risen or change.pairs
+    if size:
+        trials = f"in {differ} of {size} trials"
+        if not change.before:
+            return trials
+        percent = f"{change.after / change.before - 1:+.1%}"
+        # The trials of a noisy count differ in both directions
+        if change.verdict is Difference.CHANGED:
+            return f"{percent}; differs {trials}"
+        return f"{percent} {trials}"
+    if np.isnan(change.ratio):
+        return ""
+    text = f"{change.ratio:.2f}"
+    if not np.isnan(change.low):
+        text += f" ({change.low:.2f} to {change.high:.2f})"
+    return text if np.isnan(change.p) else f"{text}, p = {change.p:.2g}"
+
+
+def _format_pool(change: ComparedValue) -> str:
+    """Format the remark for a verdict that rests on several cells; an empty string for others."""
+    return f" (pooled over {change.pooled} cells)" if change.pooled else ""
+
+
+def format_markdown(comparison: Comparison) -> str:
+    """Format the changes for a pull request, regressions first."""
+    before = quote_markdown(comparison.before)
+    after = quote_markdown(comparison.after)
+    lines = [f"- {line}" for line in _head_lines(comparison)]
+    lines += ["", f"### {before} and {after}: {_overall_verdict(comparison)}", ""]
+    if summary := describe_algorithms(comparison):
+        lines += [*(f"- {escape_markdown(line)}" for line in summary), ""]
+    table = changed_table(comparison, MAX_ROWS)
+    if table.rows:
+        lines += [as_markdown(table), ""]
+    if table.caption:
+        lines += [str(table.caption), ""]
+    described = describe_changes(comparison)
+    lines += [f"- {escape_markdown(line)}" for line in described]
+    lines += ["", escape_markdown(judge_comparison(comparison).format_line())]
+    return "\n".join(lines) + "\n"
+
+
+def _head_lines(comparison: Comparison) -> tuple[str, str, str]:
+    """Say what got worse, by how much, and which command shows it."""
+    older, newer = comparison.folders
+    command = format_command("report", newer, "--against", older)
+    worst = _find_worst(comparison)
+    if worst is None:
+        gaps = [*comparison.gaps, f"{len(comparison.counted)} values compared"]
+        what = _overall_verdict(comparison).capitalize()
+        return f"**{what}**", escape_markdown(gaps[0]), f"See both: {quote_markdown(command)}"
+
+    alike = sum(change.verdict == worst.verdict for change in comparison.shown)
+    more = f", and {alike - 1} more" if alike > 1 else ""
+    what = escape_markdown(f"{_name_value(comparison, worst)}{more}")
+    if worst.seen_in is not None:
+        command = format_replay(newer, comparison.manifest, worst.seen_in) or command
+    return (
+        f"**{BAD[worst.verdict]}:** {what}",
+        f"By how much: {escape_markdown(_format_growth(worst))}",
+        f"See it: {quote_markdown(command)}",
+    )
+
+
+def _name_value(comparison: Comparison, change: ComparedValue) -> str:
+    """Name what was compared, and in which cell."""
+    measure = name_measure(change)
+    if _name_group(change) == EXACT:
+        measure = f"{measure} messages"
+    return f"{measure} of {_name_cell(comparison, change.cell)}"
+
+
+def _find_worst(comparison: Comparison) -> ComparedValue | None:
+    """Pick the change to show first: a violated property, else the largest growth."""
+    bad = [it for it in comparison.shown if it.verdict in BAD]
+    # A cell's median also has the trials without a partner, which blur what the pairs show
+    paired = {(it.cell, it.verdict) for it in bad if it.pairs[1]}
+    sharp = [it for it in bad if it.what != MESSAGES.column or (it.cell, it.verdict) not in paired]
+    return max(sharp, key=_weigh, default=None)
+
+
+def _weigh(change: ComparedValue) -> tuple[int, bool, float]:
+    """Return a key that is largest for the worst verdict, and within it for the largest change."""
+    smaller, larger = sorted((change.before, change.after))
+    factor = larger / smaller if 0 < smaller < np.inf else np.inf
+    if change.verdict in BAD and change.after < change.before:
+        factor = 1 / factor  # some trials send more, although the mean fell
+    return change.severity, change.what in FAILURES, factor
+
+
+def _format_growth(change: ComparedValue) -> str:
+    """Format how much worse a value is than before."""
+    if change.what in FAILURES:
+        return format_failures([change])
+    write = _format_time if change.what in TIME_COLUMNS else format_count
+    values = f"{write(change.after)} instead of {write(change.before)}"
+    if change.risen or change.pairs[1]:
+        return f"{values} on average, {_format_ratio(change)}"
+    if np.isnan(change.ratio) or not 0 < change.before < change.after < np.inf:
+        return values
+    return f"{values}, {change.after / change.before:.2f} times as much"
+
+
+def _overall_verdict(comparison: Comparison) -> str:
+    if any(change.verdict == Difference.WORSE for change in comparison.shown):
+        return "worse"
+    if comparison.gaps:
+        return "not all could be compared"
+    if any(change.verdict == Difference.SLOWER for change in comparison.shown):
+        return "slower, but no regression"
+    return "nothing worse"
+
+
+# -- as a figure ---------------------------------------------------------------------------------
+
+
+@mpl.rc_context(FIGURE_STYLE)
+def plot_ratios_by_cell(comparison: Comparison) -> Figure:
+    """Plot each cell's time in the second run as a ratio to the first.
+
+    There is a panel for each fault, and a row for each algorithm and size.
+    """
+    changes = [change for change in comparison.shown if change.what in TIME_COLUMNS]
+    faults = list(dict.fromkeys(change.cell.fault for change in changes))
+    rows = _list_plot_rows(changes)
+    algorithms = list(dict.fromkeys(algorithm for algorithm, _, _ in rows))
+    width = 2.6 + 3.2 * max(1, len(faults))
+    times = list(dict.fromkeys(change.what for change in changes))
+    height = 1.7 + 0.1 * max(2, len(times)) * len(rows)
+    figure = Figure(figsize=(width, height), layout="constrained")
+    if not faults:
+        figure.suptitle("These runs have no times that could be compared", weight="bold")
+        return figure
+    panels = figure.subplots(1, len(faults), sharey=True, sharex=True, squeeze=False)[0]
+    for axis, fault in zip(panels, faults, strict=True):
+        axis.axvline(1, color=GREY, linewidth=0.8)
+        for change in changes:
+            if change.cell.fault == fault:
+                colour = algorithm_style(change.cell.algorithm, algorithms).colour
+                # The times of a cell lie one below the other, around the middle of its row
+                offset = 0.6 * ((times.index(change.what) + 0.5) / len(times) - 0.5)
+                _draw_ratio(axis, change, rows.index(change.cell[:3]) + offset, colour)
+        axis.grid(axis="y", visible=False)
+        axis.set_title(_title_panel(comparison, fault))
+        axis.set_xlabel(f"{comparison.after} / {comparison.before} (above 1: longer)")
+        _scale_ratios(axis, changes)
+
+    names = []
+    for algorithm, parameters, n in rows:
+        names.append(f"{name_algorithm(comparison, algorithm, parameters)}, n = {n}")
+    panels[0].set_yticks(range(len(rows)), names)
+    panels[0].set_ylim(len(rows) - 0.4, -0.6)
+    title = "Ratio of times, with 95% confidence interval"
+    figure.suptitle(title, x=0.01, ha="left", weight="bold")
+    handles = []
+    for time in times:
+        label = MEASURE_LABELS[time].removesuffix(", ms")
+        handles.append(Line2D([], [], marker=MARKERS[time], color=GREY, label=label))
+    hollow = Line2D([], [], marker="o", color=GREY, mfc="white", label="not significant")
+    handles.append(hollow)
+    figure.legend(handles=handles, loc="outside lower left", ncols=3, frameon=False)
+    return figure
+
+
+def _title_panel(comparison: Comparison, fault: str) -> str:
+    """Name a fault as the table does, in lines that fit a panel."""
+    # A panel has all cells of its fault, so it names no dead nodes
+    any_cell = CellKey("", "", 0, fault, "")
+    return textwrap.fill(name_fault(comparison, any_cell), MAX_TITLE_CHARS)
+
+
+def _list_plot_rows(changes: list[ComparedValue]) -> list[tuple[str, str, int]]:
+    """List each algorithm with its parameters at each size, grouped by algorithm."""
+    rows = list(dict.fromkeys(change.cell[:3] for change in changes))
+    variants = [row[:2] for row in rows]
+    return sorted(rows, key=lambda row: variants.index(row[:2]))
+
+
+def _scale_ratios(axis: Axes, changes: list[ComparedValue]) -> None:
+    """Let an axis show all ratios with their intervals, and 1 in the middle."""
+    most = 1.25
+    for change in changes:
+        most = max(most, change.high, 1 / change.low, change.ratio, 1 / change.ratio)
+    most *= 1.05
+    steps = [0.8, 1, 1.25] if most < 2 else [0.1, 0.2, 0.5, 1, 2, 5, 10]
+    ticks = [tick for tick in steps if 1 / most <= tick <= most]
+    axis.set(xscale="log", xlim=(1 / most, most))
+    axis.set_xticks(ticks, [f"{tick:g}" for tick in ticks])
+    axis.minorticks_off()
+
+
+def _draw_ratio(axis: Axes, change: ComparedValue, y: float, colour: str) -> None:
+    """Draw one ratio with its interval."""
+    marker = MARKERS[change.what]
+    if np.isnan(change.ratio):
+        name = MEASURE_LABELS[change.what].removesuffix(", ms")
+        axis.text(1, y, f" {name}: {change.verdict}", fontsize=7, va="center")
+    fill = "white" if change.verdict in (Difference.SAME, Difference.UNCLEAR) else colour
+    axis.plot([change.low, change.high], [y, y], color=colour, linewidth=1)
+    axis.plot([change.ratio], [y], marker=marker, color=colour, markersize=4, markerfacecolor=fill)

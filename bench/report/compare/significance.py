@@ -1,0 +1,156 @@
+"""Test counts, times and failure rates of two runs for significant differences.
+
+Each test returns a `Significance`, and `holm_correction` corrects for multiple comparisons.
+"""
+
+from bisect import bisect_right
+from collections.abc import Iterable, Sequence
+from math import floor, inf, log2
+from typing import NamedTuple
+
+import numpy as np
+
+from bench._support.stats import fisher_exact, sign_test
+from bench.report.compare.rank_sum import Stratum, compute_least_p, compute_p, find_critical_u
+from bench.report.data.grouping import Values
+
+# How often chance may call anything a change between two equal runs: counts, times, failures each
+ALPHA = 0.01
+INTERVAL_TAIL = 0.025  # on each side of the interval of a ratio
+
+
+class Significance(NamedTuple):
+    """The result of a significance test."""
+
+    least: float  # the lowest p-value that the test can have with so many trials
+    p: float  # its p-value
+
+
+class Trend(NamedTuple):
+    """The result of a test, and to which side the second run tends."""
+
+    significance: Significance
+    direction: int  # 1 if its values are higher, -1 if they are lower, and else 0
+
+
+class Ratio(NamedTuple):
+    """How many times as much one sample is as another."""
+
+    value: float
+    low: float  # of its 95 % interval; from 0 to infinity if the samples are too small for one
+    high: float
+
+    @property
+    def has_interval(self) -> bool:
+        return self.high < inf
+
+
+def paired_sign_test(more: int, differ: int) -> Significance:
+    """Run the sign test on the pairs that differ, of which `more` increased."""
+    least = min(1.0, 2 * 0.5**differ)
+    return Significance(least, sign_test(more, differ))
+
+
+def sign_trend(growth: Sequence[float]) -> Trend:
+    """Run the sign test on the growth in each pair. Equal pairs count as able to have grown."""
+    more = sum(1 for it in growth if it > 0)
+    fewer = sum(1 for it in growth if it < 0)
+    least = paired_sign_test(len(growth), len(growth)).least
+    p = paired_sign_test(more, more + fewer).p
+    return Trend(Significance(least, p), int(np.sign(more - fewer)))
+
+
+def fisher_test(old: int, m: int, new: int, n: int) -> Significance:
+    """Run Fisher's exact test on `old` of `m` trials against `new` of `n`."""
+    both = old + new
+
+    def find_p(first: int) -> float:
+        return fisher_exact(first, m, both - first, n)
+
+    fewest = max(0, both - n)
+    most = min(both, m)
+    least = min(find_p(fewest), find_p(most))
+    return Significance(least, find_p(old))
+
+
+def stratified_rank_test(samples: Iterable[tuple[Values, Values]]) -> Trend:
+    """Run the Mann-Whitney U test on independent pairs of an old and a new sample, as one test."""
+    strata = [Stratum.rank(old, new) for old, new in samples]
+    excess = sum(it.excess for it in strata)
+    return Trend(Significance(compute_least_p(strata), compute_p(strata)), int(np.sign(excess)))
+
+
+def count_enough_trials(tests: int) -> int:
+    """Return with how many trials each of so many tests can be significant after the correction.
+
+    That is what the sign test needs; the rank test needs fewer.
+    """
+    return floor(log2(2 * tests / ALPHA)) + 1
+
+
+def holm_correction(tests: Sequence[tuple[float, float]], measures: int) -> list[float]:
+    """Correct p-values for multiple comparisons.
+
+    The correction is Holm's (Scandinavian Journal of Statistics 6(2), 1979). The tests belong to
+    one of several `measures` that share `ALPHA`. A test that could never be significant is left out
+    (NaN), because it would only cost the others power (Tarone, Biometrics 46(2), 1990).
+    """
+    reach = 0.0  # the highest `least` of a test that can tell two runs apart
+    lowest = sorted(least * measures for least, _ in tests)
+    for least in lowest:
+        # Tests with equal limits are all in the family, or none is
+        if least * bisect_right(lowest, least) < ALPHA:
+            reach = least
+    testable = []
+    for place, (least, p) in enumerate(tests):
+        if least * measures <= reach:
+            testable.append((p * measures, place))
+
+    corrected = [float("nan")] * len(tests)
+    highest = 0.0
+    for before, (p, place) in enumerate(sorted(testable)):
+        # No p-value may be corrected to less than a lower one
+        highest = max(highest, p * (len(testable) - before))
+        corrected[place] = min(1.0, highest)
+    return corrected
+
+
+def hodges_lehmann(before: Values, after: Values) -> Ratio:
+    """Estimate the ratio of `after` to `before`: the median ratio over all pairs.
+
+    The interval is Moses's. The samples must be positive. Ratios are used instead of differences
+    because the spread of a time is proportional to it.
+    """
+    old = np.sort(before)
+    new = np.sort(after)
+    m = len(old)
+    n = len(new)
+    pairs = m * n
+    middle = (pairs - 1) // 2
+    # An even number of pairs has two in the middle
+    lower = find_ratio(old, new, middle)
+    upper = find_ratio(old, new, pairs // 2)
+
+    value = (lower + upper) / 2
+    rank = find_critical_u(m, n, INTERVAL_TAIL)
+    if rank is None:
+        return Ratio(value, 0.0, inf)
+    return Ratio(value, find_ratio(old, new, rank), find_ratio(old, new, pairs - 1 - rank))
+
+
+def find_ratio(before: Values, after: Values, rank: int) -> float:
+    """Return the ratio after / before at index `rank` among the sorted ratios of all pairs.
+
+    Both samples must be sorted. This bisects, because all pairs would not fit into memory.
+    """
+    low = after[0] / before[-1]
+    high = after[-1] / before[0]
+    while high > low * (1 + 1e-9):
+        middle = np.sqrt(low * high)
+        # For each value before: how many values after are at most `middle` times as much
+        counts = np.searchsorted(after, middle * before, "right")
+        if counts.sum() > rank:
+            high = middle
+        else:
+            low = middle
+    return float(high)

@@ -1,0 +1,1 @@
+"""From typed options and a profile to the settings of a run: one checked grid for each table."""

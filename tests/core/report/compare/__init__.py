@@ -1,0 +1,1 @@
+"""Tests of `bench.report.compare`, on runs that are written down."""

@@ -1,1 +1,0 @@
-"""Tests of `bench.report.diff`, on runs that are written down."""
