@@ -269,7 +269,7 @@ def test_an_algorithm_does_as_the_paper_says(node_class: type[Node], judge: Call
     judge(node_class)
 
 
-FORGETS = ("    def init(self)", "    def on_recover(self, record): self._reset_election_timer()\n\n    def init(self)")
+FORGETS = ("    def init(self)", "    def on_recover(self, record): self.wait()\n\n    def init(self)")
 
 ERRORS = (  # errors that counts do not show: algorithm, error, old text, new text, the check that catches it
     (ZooKeeperFLE, "the epoch of a vote is ignored", "if epoch < self.epoch:", "if False:", judge_epochs),

@@ -25,7 +25,7 @@ def cell(folder: Path, *ends: dict[str, Any], **same: Any) -> Results:
 def test_an_election_that_fails_before_its_fault_strikes_has_failed(tmp_path: Path) -> None:
     nobody = {"verdict": "no_leader", "leader": None, "faults_fired": 0, "elect_s": None}
     results = cell(tmp_path / "r", {}, {}, nobody, {"faults_fired": 0}, KILLED)
-    told = results.at("leader-crash").loc["bully"]
+    told = results.summary.loc["bully", "leader-crash", 8]
     assert (told["trials"], told["invalid"], told["elected"]) == (5, 2, 2)
     assert results.trials["broken"].tolist() == [False, False, True, False, False]
     assert results.left_out == "2 of 5 trials are left out: 1 whose fault found no target; 1 killed from outside"
@@ -33,9 +33,9 @@ def test_an_election_that_fails_before_its_fault_strikes_has_failed(tmp_path: Pa
 
 def test_a_cell_in_which_most_trials_failed_has_no_time(tmp_path: Path) -> None:
     nobody = {"verdict": "no_leader", "within_model": False}
-    told = cell(tmp_path / "r", {}, nobody).at("leader-crash").loc["bully"]
+    told = cell(tmp_path / "r", {}, nobody).summary.loc["bully", "leader-crash", 8]
     assert (told["fails"], told["finished"]) == (False, 1)
-    told = cell(tmp_path / "s", {}, nobody, nobody).at("leader-crash").loc["bully"]
+    told = cell(tmp_path / "s", {}, nobody, nobody).summary.loc["bully", "leader-crash", 8]
     assert (told["fails"], told["finished"], told["elected"]) == (True, 0, 1)
     assert told[["messages", "latency", "leaderless"]].isna().all()
 

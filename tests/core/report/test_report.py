@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from bench.report.data.figure_subsets import count_messages_by_kind
-from bench.report.data.theory_bounds import predict
+from bench.report.data.figure_subsets import count_messages_by_kind, find_largest_size
+from bench.report.data.theory_bounds import predict, predict_messages
 from bench.report.page.html_report import build_report
 from bench.report.table.warnings import describe_violations
 from tests.helpers.fake_runs import ENDS, PAUSE, make_trial, read, row_of
@@ -35,7 +35,7 @@ def test_what_did_not_finish_is_counted_and_never_averaged(tmp_path: Path) -> No
     rows.append(make_trial(5, fault="leader-crash", faults_fired=0, **huge))
     rows.append(make_trial(6, "ring", fault="leader-crash", stop="horizon", verdict="unknown"))
     results = read(tmp_path / "r", rows)
-    cell = results.at("leader-crash", 8).loc["bully"]
+    cell = results.summary.loc["bully", "leader-crash", 8]
     assert (cell["trials"], cell["finished"], cell["elected"]) == (6, 3, 3)
     assert (cell["horizon"], cell["error"], cell["invalid"]) == (1, 1, 1)
     assert (cell["messages_min"], cell["messages"], cell["messages_max"]) == (64, 64, 64)
@@ -66,7 +66,7 @@ def test_times_of_different_hosts_are_never_pooled(tmp_path: Path) -> None:
 
 def test_a_split_trial_has_no_latency(tmp_path: Path) -> None:
     results = read(tmp_path / "r", [make_trial(0), make_trial(1, verdict="split", violations=2, elect_s=50.0)])
-    cell = results.at("none", 8).loc["bully"]
+    cell = results.summary.loc["bully", "none", 8]
     assert (cell["finished"], cell["split"], cell["violations"]) == (1, 1, 2)
     assert cell["latency_max"] == pytest.approx(3e-3)
 
@@ -110,13 +110,13 @@ def test_theory_is_silent_where_it_knows_nothing(tmp_path: Path) -> None:
     ],
 )
 def test_theory_fits_how_the_run_was_made(tmp_path: Path, changes: dict[str, Any], expected: float | None) -> None:
-    lines = read(tmp_path / "r", [make_trial(0, **changes)]).theory("bully", "none", [8])
+    lines = predict_messages(read(tmp_path / "r", [make_trial(0, **changes)]), "bully", "none", [8])
     assert lines["mean"].tolist() == ([] if expected is None else [expected])
 
 
 def test_the_largest_n_is_one_that_all_reached(tmp_path: Path) -> None:
     rows = [make_trial(0, "bully", 8), make_trial(1, "chang_roberts", 8), make_trial(2, "chang_roberts", 16)]
-    assert read(tmp_path / "r", rows).largest_n("none") == 8
+    assert find_largest_size(read(tmp_path / "r", rows), "none") == 8
 
 
 def test_a_broken_promise_is_what_a_trial_says_it_is(tmp_path: Path) -> None:
@@ -143,6 +143,5 @@ def test_one_that_starts_is_another_case(tmp_path: Path) -> None:
     one = [make_trial(10 + k, name, 8, "leader-crash", initiators="3") for k, name in enumerate(("bully", "ring"))]
     results = read(tmp_path / "r", [make_trial(0), make_trial(1, "ring"), *one])
     assert results.faults == ["none", "leader-crash · one initiator"]
-    assert results.theory("bully", "leader-crash · one initiator", [8])["mean"].tolist() == [27]
-    assert results.plain.trials.equals(results.trials)
+    assert predict_messages(results, "bully", "leader-crash · one initiator", [8])["mean"].tolist() == [27]
     assert read(tmp_path / "s", one).faults == ["leader-crash"]  # nothing to tell it from

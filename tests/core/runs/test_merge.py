@@ -30,7 +30,7 @@ def test_a_joined_run_has_all_trials_and_can_run_them_again(parts: list[Path], t
     run = store_joined(parts, str(tmp_path / "both"), "")
     rows, manifest = read_rows(run.folder), read_manifest(run.folder)
     assert [row.trial for row in rows] == [*range(12)]
-    planned = Schedule(settings_of(manifest, ""), manifest)
+    planned = Schedule(settings_of(manifest, ""), manifest.as_stored())
     assert [(one.scenario.algorithm, one.scenario.seed) for one in planned] == [
         (row.algorithm, row.seed) for row in rows
     ]
@@ -38,7 +38,7 @@ def test_a_joined_run_has_all_trials_and_can_run_them_again(parts: list[Path], t
     for trial in stored_events(run.folder):
         assert read_events(run.folder, trial).scenario == planned.make(trial).scenario
     assert len(stored_events(run.folder)) == sum(len(stored_events(part)) for part in parts)
-    assert manifest["finished"]
+    assert manifest.finished
     assert len(api.read(*parts).trials) == 12
 
 
@@ -50,7 +50,7 @@ def test_a_merge_into_a_run_advises_no_option_that_report_lacks(parts: list[Path
 def test_what_does_not_belong_together_is_refused(parts: list[Path], tmp_path: Path) -> None:
     copy = shutil.copytree(parts[0], tmp_path / "copy")
     manifest = (copy / "manifest.json").read_text()
-    checksum = read_manifest(copy)["sources"]["bully"]["complete/bully.py"]
+    checksum = read_manifest(copy).sources["bully"]["complete/bully.py"]
     (copy / "manifest.json").write_text(manifest.replace(checksum, "0" * 64))
     with pytest.raises(BadInputError, match=r"^complete/bully.py differs between .*; compare them instead$"):
         api.read(parts[0], copy)

@@ -49,7 +49,7 @@ def test_the_hosts_and_their_round_trips_are_named(tmp_path):
     assert measured == "Times were measured over TCP between one and two, with round trips of 2.00 ms to 3.00 ms."
     assert dict(list_facts(results))["Host two"] == "B, 2 cores; round trip to one 3.00 ms"
     assert "(two)" in format_busy_machine(results)
-    assert results.here == "this cluster"
+    assert results.spans_hosts
     assert not results.trials["cpu_bound"].any(), "the cores of the command's machine do not matter"
 
 

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from bench.report.data.figure_subsets import select_projected
 from bench.report.data.load import load_results
 from bench.report.page.html_report import build_report, summary_table
 from bench.report.plots.projected import plot_projected_latency_by_n
@@ -39,7 +40,7 @@ def test_the_figure_of_projections_counts_their_own_trials(tmp_path: Path) -> No
     rows = folder / "projections" / "data-centre" / "trials.csv"
     rows.write_text("".join(rows.read_text().splitlines(keepends=True)[:-3]))
     book = load_results(folder).textbook
-    assert "4 to 5 trials" in plot_projected_latency_by_n(book.main.projected).heading.subtitle
+    assert "4 to 5 trials" in plot_projected_latency_by_n(select_projected(book.main)).heading.subtitle
 
 
 @pytest.mark.parametrize(

@@ -21,8 +21,10 @@ from bench import api
 from bench.engines.simulate.recording import record
 from bench.errors import BadInputError
 from bench.plotting.figure_style_and_save import save_figure
+from bench.report.data.figure_subsets import select_by_size, select_failure_patterns
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
+from bench.report.data.theory_bounds import predict_messages
 from bench.report.page.html_report import build_report, list_figures, summary_table
 from bench.report.plots import filters
 from bench.report.plots.drawing.layout import make_figure
@@ -212,12 +214,12 @@ def test_a_cell_holds_one_detector(tmp_path: Path) -> None:
     results = read(tmp_path / "r", with_faults())
     alone = read(tmp_path / "s", grid())
     assert results.faults == [*alone.faults, *(f"{fault} · heartbeats" for fault in ("leader-crash", PAUSE, HALVES))]
-    assert results.at("leader-crash", 8).loc["bully", "messages_max"] == 64
-    assert results.at("leader-crash · heartbeats", 8).loc["bully", "messages_min"] == 5000
-    assert results.headline.summary.equals(alone.summary)
-    assert results.headline.theory("bully", "leader-crash", [8])["mean"].tolist() == [56]
-    assert results.theory("bully", "leader-crash · heartbeats", [8]).empty
-    panels = plot("messages_by_n", results.headline).axes
+    assert results.summary.loc[("bully", "leader-crash", 8), "messages_max"] == 64
+    assert results.summary.loc[("bully", "leader-crash · heartbeats", 8), "messages_min"] == 5000
+    assert select_by_size(results).summary.equals(alone.summary)
+    assert predict_messages(select_by_size(results), "bully", "leader-crash", [8])["mean"].tolist() == [56]
+    assert predict_messages(results, "bully", "leader-crash · heartbeats", [8]).empty
+    panels = plot("messages_by_n", select_by_size(results)).axes
     assert [axis.get_title(loc="left") for axis in panels] == [
         "First election, all nodes start",
         "Leader crash, all nodes notice",
@@ -377,10 +379,10 @@ def test_a_figure_is_saved_without_a_date(small: Path) -> None:
 def test_of_many_faults_the_plain_ones_are_shown_over_n(tmp_path: Path) -> None:
     many = [noticed(rank, fault=f"crash:rank={rank}") for rank in range(1, 8)]
     results = read(tmp_path / "r", [*many, noticed(8)])
-    assert results.headline.faults == ["leader-crash · heartbeats"]
-    assert len(results.disturbed.faults) == 8
-    assert len(read(tmp_path / "s", many[:3]).headline.faults) == 3
-    assert len(read(tmp_path / "t", many).headline.faults) == 7
+    assert select_by_size(results).faults == ["leader-crash · heartbeats"]
+    assert len(select_failure_patterns(results).faults) == 8
+    assert len(select_by_size(read(tmp_path / "s", many[:3])).faults) == 3
+    assert len(select_by_size(read(tmp_path / "t", many)).faults) == 7
 
 
 def test_the_figures_of_faults_show_every_trial(tmp_path: Path) -> None:

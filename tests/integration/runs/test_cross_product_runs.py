@@ -25,7 +25,7 @@ def test_an_algorithm_that_a_detector_does_not_apply_to_is_left_out(tmp_path: Pa
     done = succeed("run", *grid, "-e", "simulate", "--no-report", "-o", str(tmp_path / "run"))
     assert {row.algorithm for row in read_rows(tmp_path / "run")} == set(ALGORITHMS) - {"sublinear"}
     manifest = read_manifest(tmp_path / "run")
-    (excluded,) = manifest["not_applicable"]
-    assert excluded["algorithm"] == "sublinear"
-    assert excluded["reason"] in done.stderr
-    assert manifest["finished"]
+    (excluded,) = manifest.not_applicable
+    assert excluded.algorithm == "sublinear"
+    assert excluded.reason in done.stderr
+    assert manifest.finished

@@ -4,6 +4,7 @@ import re
 import shutil
 from pathlib import Path
 
+from bench.report.data.figure_subsets import select_leases
 from bench.report.data.load import load_results
 from bench.report.page.html_report import build_report
 from bench.report.systems.failover_matrix import list_matrices
@@ -11,7 +12,7 @@ from tests import ROOT
 
 
 def test_runs_at_one_time_to_live_have_no_such_figure() -> None:
-    assert load_results(ROOT / "results" / "systems").leases.finished.empty
+    assert select_leases(load_results(ROOT / "results" / "systems")).finished.empty
 
 
 def test_the_page_shows_the_whole_figure_and_settings_in_their_order(tmp_path: Path) -> None:

@@ -99,7 +99,7 @@ def format_loss() -> str:
         counts = [outcomes[fault, name] for name in lossy.algorithms]
         cells = [", ".join(f"{word} {count}" for word, count in own.items() if count) for own in counts]
         rows.append([fault_title(lossy.conditions(fault).fault), *cells])
-    return format_table([f"Trials, {lossy.sizes[0]} nodes", *map(sheet().label, lossy.algorithms)], rows)
+    return format_table([f"Trials, {lossy.finished['n'].min()} nodes", *map(sheet().label, lossy.algorithms)], rows)
 
 
 def format_failover() -> str:

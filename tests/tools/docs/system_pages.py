@@ -17,6 +17,7 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
 from bench.plotting.figure_style_and_save import FIGURE_STYLE, GREY, save_figure
+from bench.report.data.figure_subsets import select_leases
 from bench.report.data.grouping import needs_quorum
 from bench.report.data.load import load_results
 from bench.services.catalogue import RECIPES, SYSTEMS
@@ -303,7 +304,7 @@ def format_settings() -> str:
 
 def format_ttl() -> str:
     """Tabulate by TTL the failover time after a crash, and the longest pause that replaced no leader."""
-    trials = load_results(STORED / "studies" / "ttl").leases.finished
+    trials = select_leases(load_results(STORED / "studies" / "ttl")).finished
     lines = [["TTL", "failover time after a crash", "longest pause that replaced no leader"]]
     for ttl, rows in trials.groupby("ttl"):
         longest = "none"

@@ -13,6 +13,7 @@ from typing import NamedTuple
 import pandas as pd
 
 from bench.errors import BadInputError
+from bench.report.data.figure_subsets import select_failure_patterns
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.data.summary_frames import make_summary
@@ -41,8 +42,10 @@ def list_intervals(run: Results, over_rounds: bool = True) -> pd.DataFrame:
     are left out, because the same seed repeats them exactly. So are failover times of 0, which any interval covers.
     """
     measured = run.textbook.main
+    is_plain = measured.find_trials(lambda it: it.has_theorems or (it.spec.is_only_delay and not it.beats))
+    subsets = {"latency": measured.select(is_plain), "failover_time": select_failure_patterns(measured)}
     parts = {}
-    for measure, part in (("latency", measured.plain), ("failover_time", measured.disturbed)):
+    for measure, part in subsets.items():
         trials = part.trials[part.trials["wall_s"].notna()]
         if not over_rounds:
             trials = trials.assign(round=float("nan"))

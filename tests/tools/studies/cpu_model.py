@@ -64,26 +64,26 @@ def record(folder: Path, algorithms: str) -> None:
 def measure_errors(measured: Path, costs: Path) -> dict[CellKey, float]:
     """Simulate the trials of a real run, and return the relative error of each cell's median."""
     manifest = read_manifest(measured)
-    grid = manifest["settings"]
-    with_costs = read_manifest(costs)["settings"]["algorithms"]
-    algorithms = [name for name in grid["algorithms"] if name in with_costs]
+    grid = manifest.settings
+    with_costs = read_manifest(costs).settings.algorithms
+    algorithms = [name for name in grid.algorithms if name in with_costs]
     with TemporaryDirectory() as out:
         run(
             2,
             "-e",
             "simulate",
             "--cores",
-            manifest["machine"]["cores"],
+            manifest.machine.cores,
             "--costs",
             costs,
             "-a",
             ",".join(algorithms),
             "-n",
-            ",".join(map(str, grid["nodes"])),
+            ",".join(map(str, grid.nodes)),
             "-f",
-            ",".join(grid["faults"]),
+            ",".join(grid.faults),
             "-t",
-            grid["trials"],
+            grid.trials,
             "-o",
             out,
         )
@@ -113,9 +113,9 @@ def make_table(folder: Path) -> str:
     lines.append("")
     for group in GROUPS:
         manifest = read_manifest(folder / group / "two")
-        grid = manifest["settings"]
-        trials = f"n = {', '.join(map(str, grid['nodes']))}; {grid['trials']} trials a cell"
-        lines.append(f"- {group}: {', '.join(grid['algorithms'])}; {trials}; {manifest['machine']['cpu']}.")
+        grid = manifest.settings
+        trials = f"n = {', '.join(map(str, grid.nodes))}; {grid.trials} trials a cell"
+        lines.append(f"- {group}: {', '.join(grid.algorithms)}; {trials}; {manifest.machine.cpu}.")
     return "\n".join(lines)
 
 

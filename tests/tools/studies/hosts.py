@@ -42,8 +42,8 @@ def measure(delay: str, out: Path) -> None:
 
 def read_round_trip(folder: Path) -> float:
     """Return the median round trip between the hosts of a run, in ms."""
-    hosts = read_manifest(folder)["hosts"].values()
-    return 1e3 * median(time for host in hosts for time in host["round_trips_s"].values())
+    hosts = read_manifest(folder).parse_hosts().values()
+    return 1e3 * median(time for host in hosts for time in host.round_trips_s.values())
 
 
 def make_table(folder: Path) -> str:
@@ -73,7 +73,7 @@ def make_table(folder: Path) -> str:
         setting = f"Round trip {round_trip:.1f} ms, δ {DELTAS[delay][:-2]} ms, clock error {clock_error:.1f} ms"
         notes.append(f"- {setting}: {found}.")
     rows = [["", *heads], ["---", *["---:"] * len(heads)], *cells.values()]
-    machine = f"- {TRIALS} trials a cell; {read_manifest(real)['machine']['cpu']}."
+    machine = f"- {TRIALS} trials a cell; {read_manifest(real).machine.cpu}."
     return "\n".join([*(f"| {' | '.join(row)} |" for row in rows), "", *notes, machine])
 
 

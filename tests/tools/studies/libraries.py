@@ -226,7 +226,7 @@ def save_store(store: Store, folder: Path = STORED) -> None:
     cells = sorted(store)
     rows = [row for cell in cells for row in sorted(store[cell], key=lambda row: row.rep)]
     settings = join_settings(make_grid(cell, len(store[cell])) for cell in cells)
-    manifest = read_manifest(folder) | {
+    manifest = read_manifest(folder).as_stored() | {
         "schema": SCHEMA,
         "settings": msgspec.to_builtins(settings),
         "trials": len(rows),

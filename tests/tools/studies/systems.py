@@ -122,10 +122,10 @@ def publish(new: Run, folder: Path, min_trials: int) -> None:
     with closing(Run.resume(folder)) as stored:
         rows = merge_rows(read_rows(folder), read_rows(new.folder), min_trials)
         stored.write_tables(rows, [])
-        stored.manifest["trials"] = len(rows)
-        stored.manifest["remeasured"] = {
-            "created": new.manifest["created"],
-            "command": new.manifest["command"],
+        stored.manifest.trials = len(rows)
+        stored.manifest.other_keys["remeasured"] = {
+            "created": new.manifest.created,
+            "command": new.manifest.command,
             "revision": git_revision(),
             "first_trial": FIRST_TRIAL,
         }

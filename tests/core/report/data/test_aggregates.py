@@ -3,7 +3,7 @@
 The tests compare whole rows of each table, so a new column fails until it has a value here.
 """
 
-from bench.report.data.figure_subsets import count_messages_by_kind
+from bench.report.data.figure_subsets import count_messages_by_kind, find_largest_size
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import FAILED, KILLED, plain, run_of, system_trials, trials
 
@@ -177,16 +177,12 @@ def test_what_is_taken_at_the_largest_size(tmp_path) -> None:
 
 
 def test_the_largest_size_is_the_one_that_most_algorithms_have(tmp_path) -> None:
-    cells = run_of(
+    run = run_of(
         tmp_path / "run",
         trials("bully", n=[32, 16, 8, 4], messages=[320, 160, 80, 40]),
         trials("ring", n=4),
         trials("ring", n=8, **FAILED),
         trials("ring", n=16, **KILLED),
         trials("ring", n=[4, 6], fault="churn", **KILLED),
-    ).cells
-    assert [(cells.largest_n(fault), cells.drawn_n(fault)) for fault in ("none", "churn")] == [(8, 4), (6, 6)]
-    assert plain(cells.at("none")["messages"].to_dict()) == {"bully": 80, "ring": None}
-    assert cells.at("none", 32)["messages"].to_dict() == {"bully": 320}
-    assert [*cells.over_n("bully", "none")["messages"].items()] == [(4, 40), (8, 80), (16, 160), (32, 320)]
-    assert [*cells.over_n("ring", "none").index] == [4]
+    )
+    assert [find_largest_size(run, fault) for fault in ("none", "churn")] == [4, 6]

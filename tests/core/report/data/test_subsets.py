@@ -47,24 +47,13 @@ def test_the_subsets_of_a_run(tmp_path) -> None:
     assert numbers(select_by_size(run)) == [0, 1, 2]
     assert numbers(select_by_size(only(run, 3, 6))) == [3]
     assert numbers(select_by_size(only(run, 6, 7))) == [6, 7]
-    assert numbers(run.plain) == [0, 1, 3, 4, 5, 9]
     assert numbers(select_failure_patterns(run)) == [2, 6, 8, 10]
     assert plain(select_delayed(run).trials[["trial", "delay"]]) == {"trial": [0, 3, 4], "delay": [0, 0.001, 0.002]}
     assert numbers(select_delayed(only(run, 0, 1))) == []
-    assert (run.engine, run.sizes) == ("processes, simulate", [4, 8, 16])
-    assert [run.here, run.simulation.here] == ["one machine", "simulated links"]
-    assert [run.tell_place(run.faults[at]) for at in (0, -1)] == ["one machine", "simulated links"]
+    assert run.engine == "processes, simulate"
     simulated = run.faults[-2]
-    assert (run.label(simulated), run.simulation.label(simulated)) == (
-        "first election · engine simulate",
-        "first election",
-    )
-    parts = (run, only(run, 6), only(run, 1))
-    assert [(part.noticed, part.label("leader-crash · heartbeats")) for part in parts] == [
-        ("detected as labelled", "leader-crash · heartbeats"),
-        ("detected by heartbeats", "leader-crash"),
-        ("reported at once by a perfect detector", "leader-crash"),
-    ]
+    assert run.conditions(simulated).label == "first election · engine simulate"
+    assert run.simulation.conditions(simulated).label == "first election"
 
 
 def test_of_more_than_six_faults_the_plots_by_size_have_the_plain_ones(tmp_path) -> None:
@@ -80,7 +69,7 @@ def test_what_ran_and_what_is_left_out(tmp_path) -> None:
         trials(faults_planned=1),
         trials(fault="churn", n=4, **FAILED),
     )
-    assert (run.faults, run.ran, run.sizes, only(run, 0).left_out) == (["none", "churn"], ["none"], [8], "")
+    assert (run.faults, run.ran, only(run, 0).left_out) == (["none", "churn"], ["none"], "")
     assert run.left_out == (
         "3 of 7 trials are left out: 2 killed from outside; 1 whose fault found no target. "
         "1 trial ran on another host than most, and times from there are left out"
@@ -102,8 +91,6 @@ def test_variants_and_namesakes_get_names_of_their_own(tmp_path) -> None:
         *("Mine [a.py]", "Mine [a.py, k=1]", "Mine [b.py]"),
     ]
     assert numbers(book.plotted) == [0, 1, 3, 4, 5, 6]
-    assert book.join_names(["bully", "ring"]) == "Bully and Ring"
-    assert book.join_names(["bully", "ring"], "or") == "Bully or Ring"
     systems = name_settings(run.systems)
     assert [systems.variant(name).label for name in systems.algorithms] == ["one", "etcd", "etcd [ttl=1]"]
     both = replace(only(run, 0, 8), before=run)

@@ -26,11 +26,6 @@ def test_a_wrong_type_is_refused_with_its_place(tmp_path, wrong):
         read_manifest(write_run(tmp_path / "run", [], **wrong))
 
 
-def test_older_programs_use_it_as_a_dict(tmp_path):
+def test_results_have_it_as_plain_types(tmp_path):
     results = read(tmp_path / "run", [make_trial(0)], machine={"cores": 2})
     assert json.loads(json.dumps(results.manifest))["machine"] == {"cores": 2}
-    manifest = read_manifest(tmp_path / "run")
-    manifest["continued"] = 3
-    assert (manifest.continued, manifest["machine"], manifest.get("tune")) == (3, {"cores": 2}, None)
-    assert "machine" in manifest
-    assert "order" not in manifest

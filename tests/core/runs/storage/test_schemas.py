@@ -17,7 +17,7 @@ violations outside_model"""  # what version 0.1 said of a cell
 
 
 def test_a_run_of_an_earlier_version_opens_whole(old_run):
-    assert read_manifest(old_run)["schema"] == int(old_run.name.removeprefix("schema-"))
+    assert read_manifest(old_run).schema == int(old_run.name.removeprefix("schema-"))
     rows = read_rows(old_run)
     assert [(row.trial, row.verdict, row.ids.count(",")) for row in rows] == [
         (trial, "elected", 2) for trial in range(8)
@@ -43,7 +43,7 @@ def test_a_run_of_an_earlier_version_is_finished_without_a_row_less(old_run, mis
     assert [row.leaders for row in now] == [1 if row.schema >= 8 else None for row in now]
     assert [row.schema for row in now[8 - missing :]] == [SCHEMA] * missing
     assert read_kinds(old_run) == kinds
-    assert read_manifest(old_run)["schema"] == SCHEMA
+    assert read_manifest(old_run).schema == SCHEMA
 
 
 def test_a_stored_timeline_replays():

@@ -119,7 +119,7 @@ def test_a_seed_that_a_spreadsheet_has_shortened_costs_no_trial(stored, tmp_path
 def test_half_a_line_of_a_killed_run_is_not_a_trial(stored, tmp_path):
     shutil.copytree(stored, tmp_path / "run")
     run = Run.resume(tmp_path / "run")
-    run.manifest["finished"] = False
+    run.manifest.finished = False
     run.write_manifest()
     run.close()
     path = tmp_path / "run" / "kinds.csv"

@@ -1,8 +1,6 @@
 """Schema 7 corrected some combinations of faults. The run in `corrected_faults` was stored before that."""
 
 import shutil
-import subprocess
-import sys
 from contextlib import chdir
 
 import pytest
@@ -66,21 +64,3 @@ def test_a_resumed_run_keeps_both_rules_apart(tmp_path):
     (run / "trials.csv").write_bytes(b"".join([header, *lines[:6]]))
     assert NOTICE in succeed("run", "--resume", "--mixed", "--no-report", "-o", str(run)).stderr
     assert count_by_cell(run) == {SAME: [4], CUT: [2, 2], PAUSE: [4]}
-
-
-def test_the_old_methods_for_targets_and_cuts_still_work():
-    program = """
-from types import SimpleNamespace as Stub
-from bench.engines.base.fault_injector import Director
-from bench.engines.processes.control.trial_runner import TrialRunner
-from bench.engines.processes.node.transport import Transport
-from bench.trial.faults.plan import Crash, Injection, NodeAt, Plan
-from bench.trial.network.link_sets import list_links
-
-director = Director(Stub(starters=()), Plan(), None)
-print(director.aim(Injection("", Crash(NodeAt(2)))))
-TrialRunner.cut_again(Stub(injector=director, set_network=print), 0)
-Transport.cut_off(Stub(position=0, set_network=lambda state: print(list_links(state[0].links))), {1})
-"""
-    done = subprocess.run([sys.executable, "-c", program], cwd=ROOT, capture_output=True, text=True, check=False)
-    assert done.stdout.splitlines() == ["2", "()", "{(0, 1)}"], done.stderr

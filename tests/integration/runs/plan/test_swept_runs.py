@@ -4,6 +4,7 @@ import pytest
 
 from bench import api
 from bench.report.compare.compare import compare_results
+from bench.report.table.questions import select_sweep
 from tests import ROOT
 
 
@@ -51,4 +52,4 @@ def test_raft_sends_heartbeats_at_its_interval_and_keeps_its_quorum(tmp_path):
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", ["studies/ttl", "systems"])
 def test_comparisons_of_real_systems_keep_their_own_figures(name):
-    assert api.read(ROOT / "results" / name).swept.trials.empty
+    assert select_sweep(api.read(ROOT / "results" / name)).trials.empty

@@ -4,6 +4,7 @@ import shutil
 from pathlib import Path
 
 import pytest
+from msgspec.structs import astuple
 
 from bench import api
 from bench.errors import BadInputError
@@ -40,7 +41,7 @@ def test_a_run_projects_each_headline_cell_apart_from_its_own_rows(measured: Pat
     assert {row.engine for row in read_rows(measured)} == {"processes"}
     projections = load_projections(measured)
     assert projections is not None
-    assert projections.cores == read_manifest(measured)["machine"]["cores"]
+    assert projections.cores == read_manifest(measured).machine.cores
     assert list(projections.delta_s.values()) == pytest.approx([0.05, 0.05, 0.051, 0.172])
     cells = {cell[:3]: cell for cell in projections.cells}
     assert len(cells) == 8
@@ -140,7 +141,7 @@ def test_costs_accepts_a_run_on_delayed_links(tmp_path: Path, capsys, monkeypatc
 def test_a_users_algorithm_is_calibrated(tmp_path: Path) -> None:
     mine = f"{Path(api.__file__).parent}/docs/programs/rollcall.py:RollCall"
     api.run(engine="simulate", algorithms=mine, nodes=5, faults="none", trials=1, cores=2, out=tmp_path)
-    (fitted,) = read_manifest(tmp_path)["cpu_costs"]
-    assert (fitted["algorithm"], fitted["n"]) == (mine, 5)
-    assert sum(fitted["costs"].values()) > 0
+    (fitted,) = read_manifest(tmp_path).cpu_costs
+    assert (fitted.algorithm, fitted.n) == (mine, 5)
+    assert sum(astuple(fitted.costs)) > 0
     assert read_rows(tmp_path)[0].verdict == "elected"

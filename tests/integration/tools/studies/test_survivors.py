@@ -36,7 +36,7 @@ def follow_anybody(self: Reelection, port: int, msg: Newer) -> None:
 
 
 def forget(self: Replica, record: Message | None) -> None:
-    self._reset_election_timer()
+    self.wait()
 
 
 def test_a_storm_reveals_a_node_that_follows_a_leader_it_suspects(monkeypatch: pytest.MonkeyPatch) -> None:
