@@ -25,6 +25,8 @@ class Parameter(msgspec.Struct, frozen=True):
         variants: other values whose counts the theorem also gives.
         least: the minimum of a number.
         unit_s: the seconds for which a 1 stands; None if it is no time, or a multiple of delta.
+        measured: the value, as text, with which `make bench` and a run without a profile measure
+            the algorithm; None if that is the default.
     """
 
     default: str
@@ -34,22 +36,34 @@ class Parameter(msgspec.Struct, frozen=True):
     variants: tuple[str, ...] = ()
     least: float = 0
     unit_s: float | None = None
+    measured: str | None = None
+
+    def __post_init__(self) -> None:
+        if self.measured is None:
+            return
+        try:
+            self.parse(self.measured)
+        except ValueError:
+            problem = f"measured cannot be {self.measured!r}"
+            raise TypeError(f"{problem}; the parameter accepts {self.accepts}") from None
 
     def with_default(self, value: object) -> "Parameter":
         """Return it with a value, or the text of one, as its default.
+
+        A class that chooses a value is also measured with that value.
 
         Raises:
             ValueError: if it does not accept that value.
         """
         if value == self.parse(self.default):
-            return self
+            return msgspec.structs.replace(self, measured=None) if self.measured else self
         text = format_default(value)
         with suppress(ValueError):
             if self.parse(text) == value or isinstance(value, str):
                 # The old default is a variant now
                 known = (self.default, *self.variants) if self.variants else ()
                 variants = tuple(dict.fromkeys(known))
-                return msgspec.structs.replace(self, default=text, variants=variants)
+                return msgspec.structs.replace(self, default=text, variants=variants, measured=None)
         problem = f"cannot be {value!r}; it accepts {self.accepts}"
         if DURATION.fullmatch(text) and type(self.parse(self.default)) is float:
             problem += f"; only --param takes a duration such as {text}"
@@ -102,10 +116,17 @@ def collect_assigned(cls: Any) -> None:
     for name, declared in cls.parameters.items():
         value = getattr(cls, name)
         # Other objects may differ from their default only because each is parsed anew
-        if isinstance(value, int | float | str) and value != declared.parse(declared.default):
+        differs = isinstance(value, int | float | str) and value != declared.parse(declared.default)
+        # An assigned default still replaces the measured value of a base class
+        is_inherited = any(_declares(base, name, declared) for base in cls.__bases__)
+        if differs or (is_inherited and name in vars(cls)):
             changed = _set_default(declared, value, f"{cls.__name__}.{name}")
             cls.parameters = {**cls.parameters, name: changed}
             setattr(cls, name, changed.parse(changed.default))
+
+
+def _declares(cls: type, name: str, declared: Parameter) -> bool:
+    return getattr(cls, "parameters", {}).get(name) is declared
 
 
 def _set_default(declared: Parameter, value: object, attribute: str) -> Parameter:
@@ -115,21 +136,22 @@ def _set_default(declared: Parameter, value: object, attribute: str) -> Paramete
         raise TypeError(f"{attribute} {error}") from None
 
 
-def parameter(
+def parameter(  # noqa: PLR0913 (the fields of a `Parameter`)
     default: str,
     accepts: str,
     meaning: str,
     parse: Callable[[str], Any],
     variants: tuple[str, ...] = (),
+    measured: str | None = None,
 ) -> Any:
     """Declare a parameter in an algorithm's class.
 
     It stands as the default of the attribute that will hold its value, like `field` of dataclasses.
     """
-    return Parameter(default, accepts, meaning, parse, variants)
+    return Parameter(default, accepts, meaning, parse, variants, measured=measured)
 
 
-def choice(*words: str, meaning: str) -> Any:
+def choice(*words: str, meaning: str, measured: str | None = None) -> Any:
     """Declare a parameter that is one of `words`; the first is the default."""
 
     def parse(text: str) -> str:
@@ -137,10 +159,10 @@ def choice(*words: str, meaning: str) -> Any:
             raise ValueError(text)
         return text
 
-    return Parameter(words[0], " or ".join(words), meaning, parse, words[1:])
+    return Parameter(words[0], " or ".join(words), meaning, parse, words[1:], measured=measured)
 
 
-def switch(meaning: str) -> Any:
+def switch(meaning: str, measured: str | None = None) -> Any:
     """Declare a parameter that is off (the default) or on."""
 
     def parse(text: str) -> bool:
@@ -148,10 +170,10 @@ def switch(meaning: str) -> Any:
             raise ValueError(text)
         return text == "on"
 
-    return Parameter("off", "off or on", meaning, parse, ("on",))
+    return Parameter("off", "off or on", meaning, parse, ("on",), measured=measured)
 
 
-def number(default: float, least: float, meaning: str) -> Any:
+def number(default: float, least: float, meaning: str, measured: str | None = None) -> Any:
     """Declare a parameter that is a number of at least `least`."""
 
     def parse(text: str) -> float:
@@ -160,7 +182,8 @@ def number(default: float, least: float, meaning: str) -> Any:
             raise ValueError(text)
         return value
 
-    return Parameter(f"{default:g}", f"a number >= {least:g}", meaning, parse, least=least)
+    accepts = f"a number >= {least:g}"
+    return Parameter(f"{default:g}", accepts, meaning, parse, least=least, measured=measured)
 
 
 def seconds(default: float, least: float, meaning: str) -> Any:
@@ -173,7 +196,7 @@ def milliseconds(default: float, least: float, meaning: str) -> Any:
     return msgspec.structs.replace(number(default, least, meaning), unit_s=0.001)
 
 
-def count(meaning: str) -> Any:
+def count(meaning: str, measured: str | None = None) -> Any:
     """Declare a parameter that is a non-negative integer, 0 by default."""
 
     def parse(text: str) -> int:
@@ -181,10 +204,10 @@ def count(meaning: str) -> Any:
             raise ValueError(text)
         return int(text)
 
-    return Parameter("0", "a whole number >= 0", meaning, parse)
+    return Parameter("0", "a whole number >= 0", meaning, parse, measured=measured)
 
 
-def sides(meaning: str) -> Any:
+def sides(meaning: str, measured: str | None = None) -> Any:
     """Declare a parameter for the number of values that a node draws from.
 
     It is `n` (the default, parsed as 0), or an integer of at least 2.
@@ -197,7 +220,7 @@ def sides(meaning: str) -> Any:
             raise ValueError(text)
         return int(text)
 
-    return Parameter("n", "n, or a whole number >= 2", meaning, parse, ("2",))
+    return Parameter("n", "n, or a whole number >= 2", meaning, parse, ("2",), measured=measured)
 
 
 class NodeProperty(msgspec.Struct, frozen=True):

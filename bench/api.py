@@ -184,7 +184,8 @@ def run(  # noqa: PLR0913 (the options of the command)
 
     Parameters:
         out: the directory of the results; by default a new one in `results`.
-        profile: the name or path of a profile, for options that are not given.
+        profile: the name or path of a profile, for options that are not given. Without one,
+            algorithms run under the conditions of `make bench`.
         for_: a time budget, such as `90s`; `trials` is then the maximum per cell.
         options: any other keyword is refused, with a hint at the nearest option.
 
@@ -227,8 +228,7 @@ def benchmark_election(benchmark: Any, algorithm: str | type, **options: object)
         benchmark: the fixture.
         algorithm: a name, a class, or `path/to/file.py:Class`.
         options: the keywords of `run` that define the trials, for one size and one fault, such as
-            `nodes=8, faults="leader-crash"`. With `profile="default"`, the others are those of
-            `make bench`.
+            `nodes=8, faults="leader-crash"`. The others are those of `make bench`, or of `profile`.
 
     Raises:
         BadInputError: if an option is wrong.

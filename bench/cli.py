@@ -78,7 +78,7 @@ def cli() -> None:
 
     Each command has its own --help.
 
-    Example: election-bench run --profile default -a bully,chang_roberts -n 3,5,8 -t 5
+    Example: election-bench run -a bully,chang_roberts -n 3,5,8 -t 5
     """
 
 
@@ -134,14 +134,16 @@ def run(  # noqa: PLR0913
     **given: Any,
 ) -> None:
     """Run elections under injected faults, and write a row for each trial, figures and a report.
-    --profile replaces the defaults of the trials, including links, detector and parameters.
+    Without --profile, algorithms run under the conditions of make bench. Without -n and -f, they
+    also get its further sizes and failure patterns, and its number of trials for each cell.
     The exit code is 1 if a safety or liveness property was violated, or if no trial was valid.
     A violation under faults that the algorithm's model excludes is reported, but exits 0.
 
-    Example: election-bench run --profile default -a bully,ring -n 3,5 -f leader-crash
+    Example: election-bench run -a bully,ring -n 3,5 -f leader-crash
     """
     from bench._support.text_files import check_writable
     from bench.commands.progress import forecast
+    from bench.commands.repeated_flags import repeats_flags
     from bench.commands.run import run_and_show
     from bench.runs.options.settings import choose_settings
     from bench.runs.options.stored_settings import check_resumed, settings_of
@@ -160,8 +162,10 @@ def run(  # noqa: PLR0913
     folder = find_run(out or "results/latest")
     budget = parse_time_budget(span or "", options, not no_report)
     if resume:
-        settings = settings_of(read_manifest(folder), options.get("algorithms", ""))
-        check_resumed(settings, options, profile)
+        manifest = read_manifest(folder)
+        settings = settings_of(manifest, options.get("algorithms", ""))
+        if not repeats_flags(run, manifest.command, options, profile):
+            check_resumed(settings, options, profile)
     else:
         added = budget.options if budget else {}
         settings = choose_settings(options | added, profile or "", bool(cluster))

@@ -35,7 +35,7 @@ class Flag(NamedTuple):
     kind: Literal["one", "list", "repeated", "switch", "json"] = "one"
     metavar: str | None = None  # if `METAVARS` of the commands has none
     may_be_empty: bool = False
-    shows_default: bool = True
+    default: str | None = None  # for `--help`, if the default profile sets one
     is_hidden: bool = False
 
 
@@ -81,7 +81,7 @@ RUN_OPTIONS = {
     ),
     "nodes": RunOption(
         Role.CELL,
-        Flag("-n --nodes", "Cluster sizes, such as 4,8,16.", "list"),
+        Flag("-n --nodes", "Cluster sizes, such as 4,8,16.", "list", default="3,5,8,16; trace: 5"),
         Value("parse_sizes", NUMBERS, "[4, 8]"),
     ),
     "faults": RunOption(
@@ -90,7 +90,7 @@ RUN_OPTIONS = {
             "-f --faults",
             "Such as none,leader-crash or loss:0.1,0.2; see `list faults`.",
             "list",
-            shows_default=False,
+            default="none,leader-crash; trace: none",
         ),
         Value("parse_plans", WORDS, '"none,leader-crash"'),
         default=("none", "leader-crash"),
@@ -107,7 +107,7 @@ RUN_OPTIONS = {
     ),
     "trials": RunOption(
         Role.SAMPLING,
-        Flag("-t --trials", "Trials per algorithm, size and fault.", shows_default=False),
+        Flag("-t --trials", "Trials per algorithm, size and fault.", default="30"),
         Value("parse_trials", int | str, "20"),
         default=20,
         in_trace=False,
@@ -134,8 +134,10 @@ RUN_OPTIONS = {
         Role.CONTROL,
         Flag(
             "--profile",
-            "Stored options: a name from `list profiles`, or a file.",
+            "Stored options: a name from `list profiles`, or a file. pipes has the textbook's "
+            "parameters, no link delay and the perfect detector.",
             metavar="PROFILE",
+            default="default; real systems: systems",
         ),
     ),
     "ids": RunOption(
@@ -223,6 +225,7 @@ RUN_OPTIONS = {
             "probe=all], heartbeat:direct, or a list to compare.",
             "list",
             "DETECTORS",
+            default="heartbeat:probe=all",
         ),
         Value("parse_detectors", WORDS, '["perfect", "heartbeat"]'),
         default="perfect",
@@ -234,7 +237,7 @@ RUN_OPTIONS = {
         Flag(
             "--delta",
             "Bound on a message's delay, such as 50ms, and the unit of timeouts; auto measures it.",
-            shows_default=False,
+            default="50ms",
         ),
         Value("parse_time", WORDS, '"50ms"'),
         default="auto",
@@ -245,7 +248,10 @@ RUN_OPTIONS = {
     "latency": RunOption(
         Role.CONDITION,
         Flag(
-            "--latency", "One-way link delay: 5ms, exp:5ms, lan, or a ping file.", may_be_empty=True
+            "--latency",
+            "One-way link delay: 5ms, exp:5ms, lan, or a ping file.",
+            may_be_empty=True,
+            default="20ms",
         ),
         Value("parse_latency", NUMBERS, '"5ms"'),
         default="",
@@ -258,8 +264,9 @@ RUN_OPTIONS = {
         Flag(
             "--clock",
             "How real processes are timed: wall (real time), or virtual (as if each node had its "
-            "own machine; needs --latency). --profile default has virtual.",
+            "own machine; needs a link delay).",
             metavar="CLOCK",
+            default="virtual",
         ),
         Value("parse_clock", str, '"virtual"'),
         default="wall",
@@ -297,7 +304,11 @@ RUN_OPTIONS = {
     ),
     "project": RunOption(
         Role.CONTROL,
-        Flag("--project", "Also estimate the latency on real clusters.", "switch"),
+        Flag(
+            "--project",
+            "Also estimate the latency on real clusters; implies --profile pipes.",
+            "switch",
+        ),
         Value("parse_switch", bool, "true"),
         default=False,
         in_trace=False,

@@ -43,13 +43,17 @@ class Bully(Node):
     # the leader. It also keeps `epoch`, `leader`, and the nodes that are `suspected`
     messages = (Election, Ok, Coordinator)
     record = Epoch
-    # Parameters. The first value is the default, and delta is the longest that a message takes
+    # Parameters. The first value is the default, and delta is the longest that a message takes.
+    # `make bench` and `run` take the `measured` value, and the gate and `verify` the default
     coordinator: str = choice("all", "lower", meaning="which nodes receive the announcement")
     victory: str = choice(
         "immediate", "wait", meaning="whether the node with the highest id waits T before it leads"
     )
     suspects: str = choice(
-        "ask", "skip", meaning="whether a candidate asks, and waits for, nodes that it suspects"
+        "ask",
+        "skip",
+        meaning="whether a candidate asks, and waits for, nodes that it suspects",
+        measured="skip",  # the other algorithms do not wait for a suspect either
     )
     answer_timeout: float = number(2, least=2, meaning="T, in delta: how long to wait for an Ok")
     coordinator_timeout: float = number(

@@ -66,15 +66,22 @@ class Lamport(Node):
     # From `Node`: an initiator gets `on_start`, a message `X` goes to `on_x`, and `elect` records
     # the leader
     messages = (Election, Object, Ack, Appoint, Coordinator)
+    # Parameters. `make bench` and `run` take the `measured` value, and the gate and `verify` the
+    # default, which comes first
     mode: str = choice(
         "cascade",
         "collect",
         "clock",
         meaning="whether nodes that outrank the initiator compete, or it appoints the highest; "
         "clock: they compete, no others reply, and clocks last across elections",
+        measured="clock",
     )
     clock: int = parameter(
-        "zero", "zero or random:R", "clocks at the start: 0, or uniform over 0..R", _parse_clock
+        "zero",
+        "zero or random:R",
+        "clocks at the start: 0, or uniform over 0..R",
+        _parse_clock,
+        measured="random:1000",  # clocks that have run; among fresh ones, any initiator wins
     )
 
     def init(self) -> None:

@@ -22,8 +22,9 @@ class Randomized(Node):
     # From `Node`: an initiator gets `on_start`, a message `X` goes to `on_x`, and `elect` records
     # the leader
     messages = (Draw,)
-    # R in the theorem, like the sides of a die
-    range: int = sides("number of values drawn from")
+    # R in the theorem, like the sides of a die. With the default, n, four of ten elections begin
+    # with a tie, so `make bench` and `run` take the `measured` value
+    range: int = sides("number of values drawn from", measured="1000000000")
     redraw: str = choice("tied", "all", meaning="which nodes draw again after a tie")
 
     def init(self) -> None:

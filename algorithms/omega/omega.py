@@ -23,7 +23,10 @@ class Omega(Node):
     senders: str = choice("all", "leader", meaning="which nodes say that they are alive")
     period: float = number(1, 0.1, "the heartbeat interval, in delta")
     timeout: float = number(
-        3, 1, "time to wait for a heartbeat, in delta; grows by 1 after each wrong suspicion"
+        3,
+        1,
+        "time to wait for a heartbeat, in delta; grows by 1 after each wrong suspicion",
+        measured="5",  # in `make bench` and `run`, as that of the other algorithms' detector
     )
 
     def init(self) -> None:

@@ -89,7 +89,8 @@ class Raft(PayloadReplica):
 
     messages = (RequestVote, Vote, RequestPreVote, PreVote, AppendEntries, Heartbeat, Appended)
     record = Voted
-    # Parameters. The first value is the default, and delta is the longest that a message takes
+    # Parameters. The first value is the default, and delta is the longest that a message takes.
+    # `make bench` and `run` take the `measured` value, and the gate and `verify` the default
     timeout: float = number(5, least=1, meaning="the shortest election timeout, in delta")
     spread: float = number(
         5, least=0, meaning="the longest election timeout minus the shortest, in delta"
@@ -97,15 +98,20 @@ class Raft(PayloadReplica):
     behind: int = count(
         "how many servers (those with the lowest ids) have an older log, which the others refuse"
     )
-    pre_vote: bool = switch("whether a candidate asks first whether it could win")
+    pre_vote: bool = switch(
+        "whether a candidate asks first whether it could win",
+        measured="on",  # a server that returns from a partition deposes no leader
+    )
     check_quorum: bool = switch(
-        "whether a leader resigns without a quorum, and a server that hears a leader refuses votes"
+        "whether a leader resigns without a quorum, and a server that hears a leader refuses votes",
+        measured="on",  # an isolated leader steps down
     )
     heartbeat: float | None = parameter(
         "timeout/2",
         "a number > 0, such as 0.5",
         "the heartbeat interval, in delta",
         _parse_heartbeat,
+        measured="1",  # as that of the other algorithms' detector
     )
     quorum_window: float | None = parameter(
         "timeout/2",

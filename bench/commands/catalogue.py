@@ -139,10 +139,11 @@ def parameters() -> Listing:
     records = []
     for algorithm, node_class in list_algorithms().items():
         for name, it in node_class.parameters.items():
-            texts = {"default": it.default, "accepts": it.accepts, "description": it.meaning}
+            texts = {"default": it.default, "measured": it.measured or it.default}
+            texts |= {"accepts": it.accepts, "description": it.meaning}
             records.append({"name": f"{algorithm}.{name}", **texts})
-    headers = {"default": "default", "accepts": "accepts", "description": "meaning"}
-    return Listing(records, name="parameter", **headers)
+    headers = {"default": "default", "measured": "measured as", "accepts": "accepts"}
+    return Listing(records, name="parameter", **headers, description="meaning")
 
 
 def format_bounds(bounds: Bounds) -> str:

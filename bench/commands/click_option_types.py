@@ -159,7 +159,7 @@ def _make_flag(name: str, flag: Flag, default: object) -> Decorator:
     """Create one flag. Its default is only shown, since a profile may replace it."""
     names = (*flag.names.split(), name)
     rest: dict[str, Any] = {"help": flag.help, "hidden": flag.is_hidden}
-    if default and flag.shows_default:
+    if default := flag.default or default:
         rest["help"] += f"  [default: {default}]"
     if flag.metavar:
         rest["metavar"] = flag.metavar

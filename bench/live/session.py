@@ -12,7 +12,7 @@ from bench.engines.base.interface import Finished, LiveTrial, Settings
 from bench.engines.base.validate_grid import needs_perfect_detector
 from bench.live.view_model import LiveViewModel
 from bench.runs.engine_registry import get_engine
-from bench.runs.single_trial import single_trial_settings
+from bench.runs.single_trial import bare_trial_settings
 from bench.trial.execution_record import classify, name_kinds
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import parse_fault
@@ -55,7 +55,7 @@ class LiveSession:
     ) -> None:
         self.keep = keep
         options = {"engine": "processes", **options}  # also where the default is the simulator
-        first = single_trial_settings(options)
+        first = bare_trial_settings(options)
         self.engine = get_engine(first.engine)
         (self.algorithm,) = first.algorithms
         self.model = UNKNOWN_MODEL
@@ -209,6 +209,4 @@ def choose_paces(model: Model, n: int, options: Mapping[str, Any]) -> dict[str, 
         usual["detector"] = Detector.HEARTBEAT
     delta = max(50, 4 * n)  # ms; many nodes delay one another
     paces = PACES | {"real": {"delta": f"{delta}ms"}}
-    return {
-        name: single_trial_settings({**usual, **pace, **options}) for name, pace in paces.items()
-    }
+    return {name: bare_trial_settings({**usual, **pace, **options}) for name, pace in paces.items()}

@@ -74,7 +74,8 @@ def replay_command(scenario: Scenario, engine: str) -> str:
         words += ["--property", format_properties(scenario.node_properties)]
     for key, value in scenario.parameters.items():
         words += ["--param", f"{name}.{key}={value}"]
-    return format_command("run", *words)
+    # This profile adds no condition and no parameter of its own
+    return format_command("run", "--profile", "pipes", *words)
 
 
 def find_seed(scenario: Scenario) -> int:

@@ -176,6 +176,7 @@ def join_manifests(parts: Sequence[Part]) -> Manifest:
         joined.one_shot = sorted({*joined.one_shot, *manifest.one_shot})
         joined.own_heartbeats = sorted({*joined.own_heartbeats, *manifest.own_heartbeats})
         joined.defaults |= manifest.defaults
+        joined.measured |= manifest.measured
         for case, algorithms in manifest.searched.items():
             joined.searched[case] = sorted({*joined.searched.get(case, ()), *algorithms})
         for name, measurement in manifest.measurements.items():

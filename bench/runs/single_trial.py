@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Callable, Mapping
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -118,7 +119,8 @@ def choose_cell(profile: Mapping[str, Any]) -> dict[str, Any]:
 def single_trial_settings(options: Mapping[str, Any], profile: str = "") -> Settings:
     """Return the settings of the one trial that the options describe, completed by a profile.
 
-    If the profile runs the fault only in a further grid, the trial has the conditions of that one.
+    If a typed profile runs the fault only in a further grid, the trial has the conditions of that
+    one. Without one, it is a trial of the `run` with the same options.
     """
     stored = read_profile(profile) if profile else {}
     grid = find_grid_of_fault(stored, options)
@@ -138,16 +140,31 @@ def single_trial_settings(options: Mapping[str, Any], profile: str = "") -> Sett
 
 def make_single_settings(options: Mapping[str, Any], profile: str, number: int) -> Settings:
     """Return the settings of one trial in the grid `number` of a profile; 0 is its top."""
+    stored = select_grid(read_profile(profile), number) if profile else {}
+    complete = partial(complete_options, profile=profile, grid=number)
+    return _make_checked(options, complete, profile, stored)
+
+
+def bare_trial_settings(options: Mapping[str, Any]) -> Settings:
+    """Return the settings of one trial under no conditions but those of the options."""
+    return _make_checked(options, partial(make_settings, profile=""), profile="", stored={})
+
+
+def _make_checked(
+    options: Mapping[str, Any],
+    complete: Callable[[dict[str, Any]], Settings],
+    profile: str,
+    stored: Mapping[str, Any],
+) -> Settings:
+    """Complete the options, and refuse them if they describe more than one trial."""
     forget_measurements()
     options = register_objects(options)
-    stored = select_grid(read_profile(profile), number) if profile else {}
     flags = {**choose_cell(stored), "trials": "1", **options}
-    settings = complete_options(flags, profile, number) if profile else make_settings(flags, "")
-    asked = share_properties(settings)
+    asked = share_properties(complete(flags))
     check_against_graphs(asked, options)
     settings = choose_clocks(asked, options)
     notes = list_clock_notes(asked, options, profile)
-    options = stored | flags
+    options = {**stored, **flags}
     for option, value in options.items():
         if len(expand_options({option: value})) > 1:
             raise BadInputError(f"--{option}: only one trial is shown; give one value")

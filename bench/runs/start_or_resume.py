@@ -19,6 +19,7 @@ from bench.engines.extremes.searched_ids import list_searched
 from bench.errors import BadInputError, __version__
 from bench.runs.code_version import CodeVersion
 from bench.runs.engine_registry import get_engine
+from bench.runs.options.measured_values import collect_measured
 from bench.runs.past.stored_trials import describe_corrections
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.projection.find_costs import find_costs
@@ -59,6 +60,7 @@ def start_run(settings: Settings, out: str, command: str) -> Run:
         labels=declared_labels(settings.names),
         needs=declared_needs(settings.names),
         defaults=code.defaults,
+        measured=collect_measured(settings),
         one_shot=list_one_shot(settings.names),
         own_heartbeats=list_with_pulse(settings.names),
         searched=list_searched(settings),

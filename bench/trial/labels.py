@@ -1,14 +1,13 @@
 """Give the algorithms of a run unique labels, and match them between runs."""
 
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from pathlib import PurePath, PurePosixPath
 
 from algorithms import ALGORITHMS
-from algorithms.model import Model
+from algorithms.model import Model, Node
 from bench.trial.loader.added_files import get_added_stem
 from bench.trial.loader.infer_class_name import split_name
-from bench.trial.resolve import find_algorithm, is_program, is_users_code, select_variant
+from bench.trial.resolve import is_program, is_users_code, load_node_classes, select_variant
 
 Parts = tuple[str, ...]  # the file of an algorithm, then its folders from the inside out
 
@@ -52,28 +51,30 @@ def unique_labels(names: Iterable[str]) -> dict[str, str]:
     return labels
 
 
+def _load_users_classes(names: Iterable[str]) -> dict[str, type[Node]]:
+    return load_node_classes(filter(is_users_code, names))
+
+
 def declared_labels(names: Iterable[str]) -> dict[str, str]:
     """Return the `label` of each user's algorithm that declares one of its own.
 
     A label that was inherited, or copied with a built-in algorithm, names another algorithm.
     """
+    built_in = [node_class.label for node_class in ALGORITHMS.values()]
     labels = {}
-    for name in filter(is_users_code, names):
-        with suppress(ValueError):  # a real system
-            label = vars(find_algorithm(name)).get("label")
-            built_in = (node_class.label for node_class in ALGORITHMS.values())
-            if isinstance(label, str) and label and label not in built_in:
-                labels[name] = label
+    for name, node_class in _load_users_classes(names).items():
+        label = vars(node_class).get("label")
+        if isinstance(label, str) and label and label not in built_in:
+            labels[name] = label
     return labels
 
 
 def declared_defaults(names: Iterable[str]) -> dict[str, dict[str, str]]:
     """Return the default of each parameter, for each user's algorithm that has parameters."""
     defaults = {}
-    for name in filter(is_users_code, names):
-        with suppress(ValueError):  # a real system
-            if parameters := find_algorithm(name).parameters:
-                defaults[name] = {key: parameter.default for key, parameter in parameters.items()}
+    for name, node_class in _load_users_classes(names).items():
+        if node_class.parameters:
+            defaults[name] = {key: it.default for key, it in node_class.parameters.items()}
     return defaults
 
 
@@ -116,11 +117,7 @@ def is_one_shot(model: Model) -> bool:
 
 def declared_models(names: Iterable[str]) -> dict[str, Model]:
     """Return the model of each user's algorithm."""
-    models = {}
-    for name in filter(is_users_code, names):
-        with suppress(ValueError):  # a real system
-            models[name] = find_algorithm(name).model
-    return models
+    return {name: node_class.model for name, node_class in _load_users_classes(names).items()}
 
 
 def declared_needs(names: Iterable[str]) -> dict[str, list[str]]:

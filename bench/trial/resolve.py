@@ -3,6 +3,7 @@
 import importlib
 import sys
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from functools import cache
 from typing import Any, ClassVar, Protocol
 
@@ -74,6 +75,15 @@ def find_algorithm(name: str) -> type[Node]:
         unfit = explain_format(name)
         raise ValueError(unfit or f"no algorithm {name!r}; {suggest_algorithm(name)}")
     return prepare_class(name)
+
+
+def load_node_classes(names: Iterable[str]) -> dict[str, type[Node]]:
+    """Return the class of each name that is an algorithm, and not a real system or a mistake."""
+    found = {}
+    for name in names:
+        with suppress(ValueError):
+            found[name] = find_algorithm(name)
+    return found
 
 
 def select_variant(node_class: type[Node], texts: Mapping[str, str]) -> NamedVariant | None:

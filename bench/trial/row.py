@@ -20,6 +20,7 @@ Schema history
     9  option_clock, guard and counted_s; times of real processes may be those of the virtual clock
    10  each copy of a broadcast has its own send time; the virtual clock counts helper threads and
        child processes by their CPU time
+   11  a command without a profile had the conditions of `default`; see `Manifest.old_defaults`
 """
 
 from typing import Any
@@ -33,7 +34,7 @@ from bench.trial.execution_record import (
 )
 from bench.trial.limits import BEYOND_LIMIT
 
-SCHEMA = 10
+SCHEMA = 11
 NEW_RULES_SCHEMA = 6  # what is older ran under `Scenario.old_rules`
 # Prefixes of the error of a trial that the machine disturbed
 CLOCK_SET = "the clock of this machine was set"

@@ -263,7 +263,7 @@ def list_notes(experiment: Experiment, found: Candidate | None) -> Iterator[str]
 
 def _format_run_options(experiment: Experiment, candidate: Candidate) -> str:
     options = experiment.timing.run_options(candidate.timeout_s)
-    words = ["-a", experiment.timing.algorithm]
+    words = ["--profile", "pipes", "-a", experiment.timing.algorithm]
     for assignment in options.pop("param"):
         words += ["--param", assignment]
     for name, value in options.items():

@@ -12,4 +12,4 @@ SIM = {"engine": "simulate", "delta": "50ms", "latency": "uniform:0.1ms:1ms", "d
 def run(tmp_path):
     """Return a function that simulates with heartbeats, and returns the rows."""
     folders = (tmp_path / str(number) for number in range(100))
-    return lambda **options: api.run(**SIM | options, out=next(folders)).trials
+    return lambda **options: api.run(**{"profile": "pipes"} | SIM | options, out=next(folders)).trials

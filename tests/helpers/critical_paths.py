@@ -12,7 +12,7 @@ USUAL = {"engine": "simulate", "nodes": 5, "faults": "none", "trials": 1, "laten
 def play_all(algorithms, **options):
     """Yield the row and the log of each trial. An option that is None is left out."""
     given = {name: value for name, value in (USUAL | options).items() if value is not None}
-    settings = choose_settings(given | {"algorithms": algorithms}, "")
+    settings = choose_settings(given | {"algorithms": algorithms}, "pipes")
     engine = get_engine(settings.engine)
     for planned in Schedule(settings, {}):
         yield engine.describe(planned.scenario, *engine.play(planned.scenario))

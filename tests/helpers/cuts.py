@@ -19,5 +19,6 @@ def cut_links(kind, live, leader):
 
 def run_cuts(folder: Path, fault: str, n: int = 3, **options):
     options = {"engine": "simulate", "delta": "1ms"} | options
+    options = {"profile": "pipes"} | options
     results = api.run(algorithms="raft", nodes=n, faults=fault, trials=1, out=folder / "run", **options)
     return results.trials.iloc[0]

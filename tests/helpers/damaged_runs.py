@@ -48,7 +48,10 @@ def stored(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Two runs, and a report of the first."""
     folder = tmp_path_factory.mktemp("stored")
     for name, seed in (("run", "1"), ("other", "2")):
-        assert invoke("run", *GRID, "-s", seed, "--no-report", "-o", str(folder / name)).exit_code == 0
+        assert (
+            invoke("run", "--profile", "pipes", *GRID, "-s", seed, "--no-report", "-o", str(folder / name)).exit_code
+            == 0
+        )
         (folder / name / "report.html").write_text(f"the page of {name}")
         text = (folder / name / "manifest.json").read_text()
         (folder / name / "manifest.json").write_text(text.replace('"finished": true', '"finished": false'))

@@ -9,7 +9,7 @@ from algorithms import ALGORITHMS
 from bench.engines.base.extreme_ids import needs_search
 from bench.engines.simulate.engine import SimulateEngine
 from bench.engines.simulate.run_trial import Simulate
-from bench.runs.single_trial import single_trial_settings
+from bench.runs.single_trial import bare_trial_settings
 from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 
@@ -20,7 +20,7 @@ ELECTIONS = list(product(("one", "all"), ("none", "leader-crash")))
 
 def settings_of(algorithm, n, ids, fault, **options):
     given = {"algorithms": algorithm, "nodes": n, "ids": ids, "faults": fault, "engine": "simulate", **options}
-    return single_trial_settings(given)
+    return bare_trial_settings(given)
 
 
 def plan(*cell, **options) -> Scenario:

@@ -16,7 +16,7 @@ def star(tmp_path_factory):
     """Return a run in which the highest id is the centre of a star, and has the lowest battery."""
     options = {"nodes": 4, "ids": "descending", "properties": "battery=10/50/60/70", "trials": 12}
     out = tmp_path_factory.mktemp("star")
-    return eb.run(topology="star", latency="6ms", out=out, **options, **SIMULATED)
+    return eb.run(profile="pipes", topology="star", latency="6ms", out=out, **options, **SIMULATED)
 
 
 def read_texts(results):

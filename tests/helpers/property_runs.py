@@ -17,4 +17,4 @@ BASE = {
 
 
 def run(folder, **options):
-    return eb.run(**BASE | options, out=folder)
+    return eb.run(**{"profile": "pipes"} | BASE | options, out=folder)

@@ -25,8 +25,10 @@ def old_run(request, tmp_path):
 
 def repeat_run(stored: Path, out: Path) -> Path:
     """Run the command that wrote a stored run, with today's code."""
-    _program, *words, _out = read_manifest(stored).command.split()
-    succeed(*words, str(out))
+    manifest = read_manifest(stored)
+    _program, name, *words, _out = manifest.command.split()
+    profile = ("--profile", "pipes") if manifest.old_defaults else ()
+    succeed(name, *profile, *words, str(out))
     return out
 
 
@@ -41,7 +43,8 @@ def copy_as_unedited(stored: Path, out: Path) -> Path:
     return out
 
 
-SMALL = ("run", "-a", "ring,bully", "-n", "3,5", "-t", "10", "-f", "none", "-e", "simulate", "--no-report", "-o")
+SMALL = ("run", "--profile", "pipes", "-a", "ring,bully", "-n", "3,5", "-t", "10", "-f", "none", "-e", "simulate")
+SMALL += ("--no-report", "-o")
 
 
 @pytest.fixture(scope="module")

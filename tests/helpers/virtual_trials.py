@@ -11,7 +11,7 @@ USUAL = {"nodes": 5, "faults": "none", "trials": 1, "latency": "20ms", "delta": 
 
 
 def plan(algorithms, **options):
-    settings = choose_settings(USUAL | {"algorithms": algorithms} | options, "")
+    settings = choose_settings(USUAL | {"algorithms": algorithms} | options, "pipes")
     return [planned.scenario for planned in Schedule(settings, {})]
 
 

@@ -57,7 +57,7 @@ def run_check(check: str, name: str, folder: Path) -> int:
         faults = [word for fault in FAULTS for word in ("-f", fault)]
         options = ("-e", "simulate", "-n", "3,4,5", "-t", 20, "--horizon", "1s", "--no-report")
         options += ("--detector", "heartbeat", "--delta", "1ms")
-        return run_command("run", "-a", algorithm, *faults, *options, "-o", folder / "run")
+        return run_command("run", "--profile", "pipes", "-a", algorithm, *faults, *options, "-o", folder / "run")
     if check == "verify":
         return run_command("verify", "-a", algorithm, "-o", folder)
     if check == "conformance":

@@ -49,6 +49,7 @@ class Options(TypedDict, total=False):
     detector: tuple[str, ...]  # likewise each detector
     adds_loss: bool  # whether `loss` adds to that of a fault, and does not replace it
     adapt_detector: bool  # no flag: whether `choose_detector` may replace a detector
+    only: tuple[str, ...]  # no flag: the algorithms that get a grid, if not all
     latency: str
     loss: Fault | None
     delta: str

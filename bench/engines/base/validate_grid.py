@@ -88,7 +88,12 @@ def check_start(settings: Settings) -> None:
     if settings.initiators != "all":
         raise BadInputError(f"--initiators: {nodes} start at the same time; leave this option out")
     if settings.detector != Detector.PERFECT and all(map(needs_perfect_detector, models)):
-        raise BadInputError(f"--detector: {nodes} start together, which needs the perfect detector")
+        problem = f"{nodes} start together, which needs the perfect detector"
+        faults = (fault for plan in settings.faults for fault in parse_joined(plan))
+        if hidden := next((fault for fault in faults if fault.form.needs_heartbeats), None):
+            limit = f"that cannot report {hidden}; choose a crash"
+            raise BadInputError(f"--faults: {problem}, and {limit}")
+        raise BadInputError(f"--detector: {problem}")
 
 
 def check_dead(settings: Settings, n: int) -> None:

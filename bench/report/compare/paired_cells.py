@@ -19,6 +19,7 @@ from bench.report.compare.changed_rules import (
     restate_link_delay,
     select_restated,
 )
+from bench.report.compare.old_defaults import advise_old_defaults
 from bench.report.data.condition_columns import CONDITIONS, DEFAULTS
 from bench.report.data.condition_keys import LOOSE_CONDITIONS, key_across_runs
 from bench.report.data.conditions import NamedConditions, describe_across_runs, name_keys
@@ -188,28 +189,34 @@ def explain_no_common_cell(first: Results, second: Results) -> str:
 
     They differ in algorithms, sizes and faults, or only in their conditions.
     """
+    reason, advice = _find_difference(first, second)
+    advice = advise_old_defaults(first, second) or advice
+    return f"{first.folder.name} and {second.folder.name} {reason}; {advice}"
+
+
+def _find_difference(first: Results, second: Results) -> tuple[str, str]:
+    """Return what keeps two runs apart, as the rest of a sentence about them, and what helps."""
     names = (first.folder.name, second.folder.name)
     elections = {**first.elections, **second.elections}
     before, after = find_cells(first.trials), find_cells(second.trials)
-    both = f"{names[0]} and {names[1]}"
     for old in sorted(before):
         for new in sorted(after):
             same_fault = elections[old.fault].fault == elections[new.fault].fault
             if same_fault and old[:3] == new[:3] and old != new:
                 reason = _describe_differences(names, elections, old, new)
-                return f"{both} cannot be compared, because {reason}; {ADVICE}"
+                return f"cannot be compared, because {reason}", ADVICE
     for old, new in product(sorted(before), sorted(after)):
         if old != new and old._replace(parameters=new.parameters) == new:
             unlike = f"{old.parameters or 'the defaults'}; {new.parameters or 'the defaults'}"
             reason = f"{old.algorithm} has other parameters: {unlike}"
-            return f"{both} cannot be compared, because {reason}; {SWEEP_ADVICE}"
+            return f"cannot be compared, because {reason}", SWEEP_ADVICE
     if before & after:
-        return f"{both} cannot be compared, because their elections ran on other engines; {ADVICE}"
+        return "cannot be compared, because their elections ran on other engines", ADVICE
     for old, new in product(sorted(before), sorted(after)):
         if old._replace(fault=new.fault) == new:
             unlike = "; ".join(describe_election(elections, cell) for cell in (old, new))
-            return f"{both} cannot be compared, because their faults differ: {unlike}; {ADVICE}"
-    return f"{both} have no algorithm, size and fault in common; {ADVICE}"
+            return f"cannot be compared, because their faults differ: {unlike}", ADVICE
+    return "have no algorithm, size and fault in common", ADVICE
 
 
 def _describe_differences(

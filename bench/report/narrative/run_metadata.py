@@ -55,7 +55,7 @@ def format_repeat(results: Results) -> str | None:
     manifest = results.metadata
     if has_constants(manifest.sources):
         return None
-    if manifest.command != UNKNOWN_CALL:
+    if manifest.command != UNKNOWN_CALL and not manifest.old_defaults:
         return manifest.command
     settings = manifest.settings
     if settings is None:

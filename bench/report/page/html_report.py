@@ -38,7 +38,7 @@ from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matri
 from bench.report.systems.failover_race import BUTTONS
 from bench.report.systems.race_svg import format_race
 from bench.report.table.axis_summary import AxisSummary, summarise_sweep
-from bench.report.table.caveats import suggest_profile
+from bench.report.table.caveats import describe_measured_values
 from bench.report.table.cluster_projection import describe_projections, list_projection_tables
 from bench.report.table.cut_chart import list_cut_charts, list_cut_notes
 from bench.report.table.entries import explain_outcomes
@@ -115,9 +115,8 @@ def _view_open_part(results: Results) -> dict[str, Any]:
     notes = [*sweep.notes, *(overview.notes if overview else ())]
     notes += explain_outcomes([*sweep.grids, *tables], [finding.text for finding in findings])
     notes += explain_graph(book.main)
+    notes += describe_measured_values(results)
     has_systems = not results.systems.trials.empty
-    if not has_systems:
-        notes += suggest_profile(results)
     return {
         "headline": headline,
         # The findings say which algorithms failed

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
 
 from algorithms import ALGORITHMS
 from bench.report.data.measures import Caveat
@@ -9,7 +10,7 @@ from bench.report.data.results import Results
 from bench.report.table.cells import PERFECT_DETECTOR, Cell, Detection
 from bench.report.table.sections import Column
 from bench.trial.failure_detector import choose_times
-from bench.trial.format_names_and_units import format_range, name_some
+from bench.trial.format_names_and_units import format_range, join_names, name_some
 
 PERIOD_PARAMETERS = ("heartbeat", "period")  # what the built-in algorithms call it
 
@@ -25,8 +26,6 @@ def list_caveats(
 
     `where` says at which of their values the cores decide, as in ` (n = 32)`.
     """
-    # A run without a profile gets one hint for all, from `suggest_profile`
-    has_advice = has_advice and not results.metadata.lacks_profile
     label = label or (lambda name: results.variant(name).label)
     labelled = [{label(name): cell for name, cell in column.items()} for column in columns]
     if names := name_those(labelled, Caveat.PERIODIC):
@@ -49,10 +48,18 @@ def list_caveats(
             return
 
 
-def suggest_profile(results: Results) -> Iterator[str]:
-    """Yield a hint if a run has no profile, since its results then differ from `make bench`."""
-    if results.metadata.lacks_profile:
-        yield "Add --profile default for the links, timeouts and options of make bench."
+def describe_measured_values(results: Results) -> Iterator[str]:
+    """Yield a line for each user's class whose parameters ran with their measured values.
+
+    Someone who edits a default in a copy of a built-in algorithm would otherwise see no effect.
+    """
+    for algorithm, texts in results.metadata.measured.items():
+        variants = (it for it in results.variants.values() if it.algorithm == algorithm)
+        if variant := next(variants, None):
+            values = join_names([f"{name}={text}" for name, text in texts.items()])
+            label = replace(variant, settings="", clock="").label
+            how = "--param or a subclass sets another value"
+            yield f"{label} runs with {values}, declared as measured, and not the default; {how}."
 
 
 def list_omissions(labelled: Iterable[tuple[str, Cell]]) -> Iterator[str]:

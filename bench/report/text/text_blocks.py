@@ -15,7 +15,7 @@ from bench.report.table.axis_summary import (
     summarise_sweep,
 )
 from bench.report.table.captions import describe_trials
-from bench.report.table.caveats import suggest_profile
+from bench.report.table.caveats import describe_measured_values
 from bench.report.table.cut_chart import list_cut_charts, list_cut_notes
 from bench.report.table.entries import explain_outcomes
 from bench.report.table.findings import Finding, list_findings
@@ -54,8 +54,7 @@ def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
             blocks.append(chart.grid)
             notes += [f"{chart.subtitle}.", *chart.notes]
         notes += list_cut_notes(results.cuts)
-    if results.systems.trials.empty:
-        notes += suggest_profile(results)
+    notes += describe_measured_values(results)
     blocks += [Entry(note, Tone.NOTE) for note in notes]
     if not results.systems.trials.empty:
         blocks.append(Entry(f"For a service: {answer_service(results).sentence}."))

@@ -29,8 +29,10 @@ from bench.trial.resolve import is_users_code
 
 # A key that no flag or profile has. By default, it holds for a grid that names no detector
 ADAPT_DETECTOR: Final = "adapt_detector"
+# Another such key: the algorithms that take this table, if the others of the run take another one
+ONLY: Final = "only"
 # The options that every engine accepts
-COMMON_OPTIONS = {ADAPT_DETECTOR, ADDS_LOSS, *list_options(Engines.ALL)}
+COMMON_OPTIONS = {ADAPT_DETECTOR, ADDS_LOSS, ONLY, *list_options(Engines.ALL)}
 COMMON_OPTIONS |= {name for name, it in RUN_OPTIONS.items() if it.is_ignored_elsewhere}
 # Each with an example for the error message
 REQUIRED_OPTIONS = {"algorithms": "bully,ring", "nodes": "4,8"}
@@ -59,9 +61,9 @@ def build_grids(options: Options, profile: str, chosen: bool) -> list[Settings]:
     grids = list[Settings]()
     for engine, kind in sorted(groups, key=lambda group: KINDS.index(group[1])):
         fitting = [plan for plan in plans if kind in applicable_kinds(plan)]
-        if not fitting:
+        group = [name for name in groups[engine, kind] if name in options.get(ONLY, names)]
+        if not fitting or not group:
             continue
-        group = groups[engine, kind]
         # A parameter that names an algorithm of another group is not for this one
         others = set(names) - set(group)
         own = tuple(it for it in assignments if it.owner not in others)

@@ -21,7 +21,7 @@ OVERLAY_LATENCY = "5ms"  # of a link between real processes, if nothing else giv
 MakeSettings = Callable[[dict[str, Any]], Settings]  # completes options with the profile
 
 
-def fit_to_links(options: dict[str, Any], profile: str, make: MakeSettings) -> Settings:
+def fit_to_links(options: dict[str, Any], make: MakeSettings) -> Settings:
     """Return the settings of these options, with a link delay and a δ that suit their network."""
     settings = make(options)
     undelayed = [grid for grid in settings.grids if list_overlays(grid) and not grid.link_latency]
@@ -34,18 +34,16 @@ def fit_to_links(options: dict[str, Any], profile: str, make: MakeSettings) -> S
         settings = make(options)
         outcome = f"each link takes {OVERLAY_LATENCY}; --latency sets another delay"
         print(f"election-bench: the graph has no delays, so {outcome}", file=sys.stderr)
-    return fit_delta(settings, options, profile, make)
+    return fit_delta(settings, options, make)
 
 
-def fit_delta(
-    settings: Settings, options: dict[str, Any], profile: str, make: MakeSettings
-) -> Settings:
+def fit_delta(settings: Settings, options: dict[str, Any], make: MakeSettings) -> Settings:
     """Return the settings with a longer δ, if a message may take as long as the profile's δ.
 
     Otherwise timeouts would expire while an answer is under way. The profile's δ is added to the
     slowest message, since it also allows for the time that nodes need.
     """
-    if not profile or options.keys().isdisjoint({"latency", "topology"}) or "delta" in options:
+    if options.keys().isdisjoint({"latency", "topology"}) or "delta" in options:
         return settings
     fixed = [(bound_messages(grid), grid) for grid in settings.grids if grid.delta != "auto"]
     slow = [(bound, grid) for bound, grid in fixed if bound >= seconds(grid.delta)]

@@ -4,7 +4,6 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from bench.engines.base.interface import Settings
 from bench.errors import BadInputError
 from bench.runs.options.profiles import Table, without_also
 from bench.runs.parse_options import split_words
@@ -30,9 +29,7 @@ def add_algorithms(profile: Table, names: Sequence[str]) -> Table:
     return extend(profile) | {"also": further}
 
 
-def leave_out_unfit(
-    flagged: Table, added: Sequence[str], make: Callable[[Table], Settings]
-) -> Table:
+def leave_out_unfit(flagged: Table, added: Sequence[str], make: Callable[[Table], object]) -> Table:
     """Leave each added algorithm out of the grids that it cannot run, and say why.
 
     A limit of one algorithm, such as its `max_id`, then takes no grid from the others.

@@ -9,6 +9,7 @@ from bench.run_options import RUN_OPTIONS, Role, name_flag
 from bench.runs.engine_registry import DEFAULT_ENGINE, get_engine
 from bench.runs.options.fault_plans import describe_conflict, describe_inapplicable, list_conflicts
 from bench.runs.options.grids import group_names
+from bench.runs.options.profile_choice import choose_profile
 from bench.runs.options.profiles import (
     Table,
     apply_flags,
@@ -29,9 +30,12 @@ NAMED_OPTIONS = ("nodes", "initiators", "faults")  # a line has room for the val
 
 
 def list_profile_notes(name: str, flags: Mapping[str, Any], can_run: CanRun) -> list[str]:
-    """Return a line for the dropped grids, each flag that a grid ignores, and each unused fault."""
-    profile = read_profile(name)
-    notes = list(_describe_dropped_grids(profile, flags, can_run))
+    """Return a line for the dropped grids, each flag that a grid ignores, and each unused fault.
+
+    A user who has typed no profile `name` expects none of its grids.
+    """
+    profile = read_profile(choose_profile(flags, name))
+    notes = list(_describe_dropped_grids(profile, flags, can_run)) if name else []
     notes += _describe_kept_values(profile, flags)
     # A built-in profile lists the faults of many targets, and `-a` is meant to choose among them
     if is_users_profile(name) and "faults" not in flags:

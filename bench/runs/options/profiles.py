@@ -30,7 +30,6 @@ from bench.trial.algorithm_names import canonical_name, canonical_names
 from bench.trial.failure_detector import Detector
 
 PROFILES = Path(__file__).parents[2] / "profiles"
-WITHOUT_PROFILE = Path(__file__).with_name("without_profile.toml")
 
 Table = dict[str, Any]  # options by their long names; at the top of a profile, with `also`
 
@@ -45,15 +44,21 @@ FEWER_TRIALS = "fewer_trials"
 FIRST_ELECTION_HEARTBEATS = "first_election_heartbeats"
 SECTION = "section"
 BRIEF = "brief"
+MEASURED_VALUES = "measured_values"
+GIVES_WAY = "gives_way"
 # A key that no flag or profile has. A profile's `loss` adds to its faults, unlike the flag
 ADDS_LOSS: Final = "adds_loss"
-# The keys that no flag has: two divide one grid into several, and two arrange the report
+# The keys that no flag has: two divide one grid into several, two arrange the report, and two
+# decide on values that the user has not typed
 PROFILE_KEYS = {
     FEWER_TRIALS: Option(dict, dict[str, Annotated[int, msgspec.Meta(ge=1)]], "{ ring = 5 }"),
     FIRST_ELECTION_HEARTBEATS: Option(bool, bool, "false"),
     SECTION: Option(parse_section, str, '"main"'),
     BRIEF: Option(bool, bool, "true"),
+    MEASURED_VALUES: Option(bool, bool, "true"),
+    GIVES_WAY: Option(bool, bool, "true"),
 }
+WHOLE_RUN_KEYS = (BRIEF, GIVES_WAY)
 
 
 # -- reading -------------------------------------------------------------------------------------
@@ -89,9 +94,9 @@ def read_profile(name: str) -> dict[str, Any]:
     if not isinstance(also, list) or not all(isinstance(table, dict) for table in also):
         hint = "begin each further grid with a line [[also]]"
         raise BadInputError(f"--profile: {name!r}: also is not a list of tables; {hint}")
-    if any(BRIEF in table for table in also):
+    if misplaced := [key for table in also for key in WHOLE_RUN_KEYS if key in table]:
         hint = "move it above the first [[also]]"
-        raise BadInputError(f"--profile: {name!r}: {BRIEF} holds for the whole run; {hint}")
+        raise BadInputError(f"--profile: {name!r}: {misplaced[0]} holds for the whole run; {hint}")
     for table in (options, *also):
         for option, value in table.items():
             if isinstance(value, str):
@@ -148,12 +153,15 @@ def check_known(options: Iterable[str], where: str, known: Mapping[str, Option] 
 # -- flags ---------------------------------------------------------------------------------------
 
 
+def asks_one_question(flags: Mapping[str, Any]) -> bool:
+    """Return whether the flags name sizes or faults, and so ask for one grid and its full table."""
+    return not flags.keys().isdisjoint({"nodes", "faults"})
+
+
 def apply_flags(profile: Table, flags: Mapping[str, Any]) -> Table:
     """Return a profile in which each flag has replaced its option in every grid."""
     top = without_also(profile)
-    if flags.keys() & {"nodes", "faults"}:
-        top.pop(BRIEF, None)  # such a run asks one question, and the terminal answers all of it
-    if flags.keys() & {"nodes", "faults", "engine"}:
+    if asks_one_question(flags) or "engine" in flags:
         top.pop("check_clock", None)
     if flags.get("project"):  # a projection starts from bare pipes, and from one grid
         top = {name: value for name, value in top.items() if name not in ("latency", FEWER_TRIALS)}
@@ -162,14 +170,15 @@ def apply_flags(profile: Table, flags: Mapping[str, Any]) -> Table:
     changes = {name: value for name, value in flags.items() if name not in repeated}
     if "trials" in flags:
         changes[FEWER_TRIALS] = {}
-    if "detector" in flags and split_words(flags.get("faults", ())) == ["none"]:
+    typed = parse_assignments(flags.get("param", ()))
+    has_detector = "detector" in flags or any(it.owner == DETECTOR for it in typed)
+    if has_detector and split_words(flags.get("faults", ())) == ["none"]:
         changes[FIRST_ELECTION_HEARTBEATS] = True  # no other trial could use that detector
 
     tables: list[Table] = []
     for own in ({}, *select_further(profile, flags).values()):
         table = top | own
         stored = _select_parameters(table, changes.get("algorithms"))
-        typed = parse_assignments(flags.get("param", ()))
         if "loss" in table and "loss" not in changes:
             table[ADDS_LOSS] = True
         table |= changes
@@ -179,7 +188,7 @@ def apply_flags(profile: Table, flags: Mapping[str, Any]) -> Table:
 
 def select_further(profile: Table, flags: Mapping[str, Any]) -> dict[int, Table]:
     """Return the tables under `[[also]]` that still run with these flags, numbered from 1."""
-    if flags.keys() & {"nodes", "faults"}:
+    if asks_one_question(flags):
         return {}
     further = dict(enumerate(profile.get("also", []), start=1))
     if "engine" in flags:
@@ -191,38 +200,6 @@ def list_repeated(top: Table, flags: Mapping[str, Any]) -> list[str]:
     """Return the flags that repeat the value at the top, and so leave a further grid its own."""
     always_apply = ("trials", "param")
     return [name for name, it in flags.items() if it == top.get(name) and name not in always_apply]
-
-
-def complete_without_profile(flags: Mapping[str, Any]) -> Table:
-    """Return the options of a run that names no profile, from `WITHOUT_PROFILE` and its flags."""
-    top = read_toml(WITHOUT_PROFILE)
-    overview = top.pop("overview")
-    given = {name for name, value in flags.items() if value is not False}
-
-    def select(tables: Iterable[Table]) -> list[Table]:
-        return [table for table in tables if given.isdisjoint(table.pop("unless", ()))]
-
-    def extend(table: Table) -> Table:
-        parameters = [*top.get("param", ()), *table.get("param", ())]
-        return {**top, **table, "param": parameters}
-
-    further = []
-    if select([overview]):
-        for table in select(overview["set"]):
-            top = extend(table)
-        further = [extend(table) for table in select(overview["also"])]
-    tables: list[Table] = []
-    for table in (top, *further):
-        parameters = _select_parameters(table, flags.get("algorithms"))
-        tables.append(table | {"param": parameters} | dict(flags))
-    return tables[0] | {"also": tables[1:]}
-
-
-def list_usual_parameters(flags: Mapping[str, Any]) -> list[Assignment]:
-    """Return the parameters that a run without a profile would have without `--param`."""
-    usual = complete_without_profile({name: it for name, it in flags.items() if name != "param"})
-    assignments = (it for table in (usual, *usual["also"]) for it in table["param"])
-    return list(dict.fromkeys(assignments))
 
 
 def _select_parameters(table: Table, algorithms: Any) -> list[Assignment]:

@@ -2,7 +2,9 @@
 
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import redirect_stderr
 from functools import partial
+from io import StringIO
 from typing import Any
 
 import msgspec
@@ -21,42 +23,39 @@ from bench.runs.engine_registry import (
     get_engine,
 )
 from bench.runs.options.choose_clocks import choose_clocks, list_clock_notes
+from bench.runs.options.give_way import describe_shrinking, shrink_defaults
 from bench.runs.options.graph_checks import check_against_graphs
-from bench.runs.options.grids import ADAPT_DETECTOR, COMMON_OPTIONS, build_grids, join_grids
+from bench.runs.options.grids import ADAPT_DETECTOR, ONLY, build_grids, join_grids
 from bench.runs.options.link_timing import fit_to_links
+from bench.runs.options.measured_values import add_measured_values
 from bench.runs.options.profile_additions import add_algorithms, leave_out_unfit, takes_added
+from bench.runs.options.profile_choice import Part, choose_profile, list_parts, read_stored
 from bench.runs.options.profile_notes import list_profile_notes
 from bench.runs.options.profiles import (
     ADDS_LOSS,
     BRIEF,
     FEWER_TRIALS,
+    MEASURED_VALUES,
     SECTION,
+    WHOLE_RUN_KEYS,
     Table,
     apply_flags,
+    asks_one_question,
     check_known,
-    complete_without_profile,
     inherit,
-    list_profiles,
-    list_usual_parameters,
-    read_profile,
-    select_grid,
     split_first_election,
     without_also,
 )
 from bench.runs.options.python_objects import register_objects
 from bench.runs.parse_options import (
-    is_algorithm,
-    known_names,
+    parse_assignments,
     parse_options,
-    split_words,
 )
 from bench.runs.plan.divide_grids import drop_repeated_cells, limit_trials
 from bench.runs.plan.parameter_sweep import names_detector
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.plan.value_sweep import expand_options
 from bench.runs.projection.deployments import check_projectable
-from bench.trial.algorithm_names import canonical_spelling
-from bench.trial.format_names_and_units import join_names
 from bench.trial.network.latency import (
     forget_measurements,
 )
@@ -65,12 +64,12 @@ from bench.trial.network.latency import (
 def choose_settings(options: dict[str, Any], profile: str, spread: bool = False) -> Settings:
     """Return the settings of a new run, which may be `spread` over a cluster.
 
-    Options that are not given come from the profile.
+    Options that are not given come from the `profile`, which is empty if the user has typed none.
     """
     check_known(options, "run has been given")
     forget_measurements()
     options = register_objects(options)
-    added = load_added_or_warn() if takes_added(options, profile) else []
+    added = load_added_or_warn() if takes_added(options, choose_profile(options, profile)) else []
     asked = share_properties(complete_options(options, profile, added=added))
     check_against_graphs(asked, options)
     settings = choose_clocks(asked, options)
@@ -82,11 +81,8 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     if settings.project and "project" in options:
         check_projectable(settings)
     Schedule(settings, {}).check_possible()
-    if profile:
-        print_notes(list_profile_notes(profile, options, partial(can_run_fault, options, profile)))
+    print_notes(list_profile_notes(profile, options, partial(can_run_fault, options, profile)))
     print_notes(list_clock_notes(asked, options, profile))
-    if "param" in options and not profile and settings.profile == "default":
-        note_dropped_parameters(settings, options)
     if not HAS_FORK and "engine" not in options:
         print(f"election-bench: using the simulator, because {NEEDS_FORK}", file=sys.stderr)
     return settings
@@ -106,73 +102,64 @@ def can_run_fault(options: dict[str, Any], profile: str, fault: str) -> bool:
     return True
 
 
-def note_dropped_parameters(settings: Settings, options: Mapping[str, Any]) -> None:
-    """Say which parameters of a run without a profile `--param` has replaced by their defaults."""
-    dropped = []
-    for usual in list_usual_parameters(options):
-        grids = [grid for grid in settings.grids if usual.owner in grid.algorithms]
-        if any(usual.name not in grid.parameters.get(usual.owner, ()) for grid in grids):
-            dropped.append(str(usual))
-    if dropped:
-        what = f"without a profile, --param drops the run's usual {join_names(dropped)}"
-        hint = "give each as --param to keep it"
-        print(f"election-bench: {what}; {hint}", file=sys.stderr)
-
-
 def complete_options(
     options: dict[str, Any], profile: str, grid: int = 0, added: Sequence[str] = ()
 ) -> Settings:
-    """Return the settings of these options, completed by a profile and fitted to their network."""
+    """Return the settings of these options, completed by a profile and fitted to each other."""
     apply = partial(apply_profile, profile=profile, grid=grid, added=added)
-    return fit_to_links(options, profile, apply)
 
+    def try_quietly(shrunk: Table) -> Settings:
+        with redirect_stderr(StringIO()):
+            return apply(options, shrunk=shrunk)
 
-def choose_profile(algorithms: str) -> str:
-    """Return the default profile: `systems` if a real system is named, else `default`."""
-    words = split_words(algorithms)
-    known = known_names(words)
-    for word in words:
-        if word.endswith(".toml"):
-            return "systems"
-        if canonical_spelling(word, known) in known and not is_algorithm(word):
-            return "systems"
-    return "default"
+    top = read_stored(options, profile, grid)
+    shrunk = shrink_defaults(top, options, added, try_quietly)
+    settings = fit_to_links(options, partial(apply, shrunk=shrunk))
+    print_notes(filter(None, [describe_shrinking(top, options, shrunk, settings)]))
+    return settings
 
 
 def apply_profile(
-    options: dict[str, Any], profile: str, grid: int = 0, added: Sequence[str] = ()
+    options: dict[str, Any],
+    profile: str,
+    grid: int = 0,
+    added: Sequence[str] = (),
+    shrunk: Table | None = None,
 ) -> Settings:
     """Return the settings of these options, completed by a profile or one of its further grids.
 
-    The `added` algorithms join the profile's own.
+    The `added` algorithms join the profile's own, and the `shrunk` values replace its own.
     """
-    chosen = "faults" in options
-    usual = choose_profile(options.get("algorithms", ""))
-    if not profile and usual == "default":
-        return make_settings(complete_without_profile(options), usual, chosen)
-    stored: Table = {"even_phases": True} | select_grid(read_profile(profile or usual), grid)
-    if usual == "systems" and choose_profile(stored.get("algorithms", "")) != usual:
-        # Real systems take only the sizes, faults and trials of a profile for algorithms
-        stored = {name: value for name, value in stored.items() if name in COMMON_OPTIONS}
-    if profile in list_profiles() and "detector" not in options:
-        stored[ADAPT_DETECTOR] = True  # the user has not chosen that profile's detector
-    make = partial(make_settings, profile=profile or usual, chosen=chosen)
-    if added and takes_added(options, profile):
-        flagged = leave_out_unfit(apply_flags(add_algorithms(stored, added), options), added, make)
+    stored = read_stored(options, profile, grid) | (shrunk or {})
+    parts = list_parts(options, profile, stored)
+    grids = [it for part in parts for it in apply_part(options, part, added)]
+    is_brief = parts[0].stored.get(BRIEF, False) and not asks_one_question(options)
+    return join_checked(drop_repeated_cells(grids), is_brief)
+
+
+def apply_part(options: dict[str, Any], part: Part, added: Sequence[str]) -> list[Settings]:
+    """Return the grids of one part of a run, without the further ones that the flags rule out."""
+
+    def make(flagged: Table) -> list[Settings]:
+        measured = add_measured_values(flagged, parse_assignments(options.get("param", ())))
+        return make_grids(measured, part.name, chosen="faults" in options)
+
+    if added and takes_added(options, part.name):
+        extended = add_algorithms(part.stored, added)
+        flagged = leave_out_unfit(apply_flags(extended, options), added, make)
     else:
-        flagged = apply_flags(stored, options)
+        flagged = apply_flags(part.stored, options)
     try:
-        settings = make(flagged)
+        return make(flagged)
     except BadInputError:
         if not flagged["also"]:
             raise
         make(without_also(flagged))  # or else a flag is at fault
-        make(apply_flags(stored, {}))  # or else the profile is
-        settings = make(flagged | {"also": list(select_possible(flagged["also"], make))})
-    return join_grids(drop_repeated_cells(settings.grids), settings.project, settings.brief)
+        make(apply_flags(part.stored, {}))  # or else the profile is
+        return make(flagged | {"also": list(select_possible(flagged["also"], make))})
 
 
-def select_possible(tables: Iterable[Table], make: Callable[[Table], Settings]) -> Iterator[Table]:
+def select_possible(tables: Iterable[Table], make: Callable[[Table], object]) -> Iterator[Table]:
     """Yield the further grids that the flags leave possible, and say why any other is left out."""
     reasons = []
     for table in tables:
@@ -192,12 +179,18 @@ def make_settings(options: Mapping[str, Any], profile: str, chosen: bool = True)
     `also` may hold more tables of options. Faults that apply to none of the algorithms are dropped,
     unless the user has `chosen` them.
     """
+    return join_checked(make_grids(options, profile, chosen), options.get(BRIEF, False))
+
+
+def make_grids(options: Mapping[str, Any], profile: str, chosen: bool) -> list[Settings]:
+    """Build the grids of `make_settings`."""
     tables = list[tuple[Options, Mapping[str, int], str]]()
     for own in ({}, *options.get("also", [])):
         for table in split_first_election(inherit(options, own)):
             limits = table.pop(FEWER_TRIALS, {})
             section = table.pop(SECTION, "")
-            table.pop(BRIEF, None)  # it holds for the whole run
+            for key in (*WHOLE_RUN_KEYS, MEASURED_VALUES):  # these have had their effect
+                table.pop(key, None)
             tables += [(parsed, limits, section) for parsed in parse_table(table)]
     shared, _, _ = tables[0]
     limited = []
@@ -208,11 +201,16 @@ def make_settings(options: Mapping[str, Any], profile: str, chosen: bool = True)
     if not grids:
         # This raises the error that says what the faults apply to
         build_grids(shared, profile, chosen=True)
+    return grids
+
+
+def join_checked(grids: Sequence[Settings], is_brief: bool) -> Settings:
+    """Return the settings of a run with these grids, if it has trials and not too many."""
     # In the further grids of a profile, such algorithms are merely left out
-    main, _ = limited[0]
+    main = grids[0]
     if not get_engine(main.engine).exclusive:
         check_start(main)
-    settings = join_grids(grids, shared.get("project", False), options.get(BRIEF, False))
+    settings = join_grids(grids, main.project, is_brief)
     # This refuses too many trials
     Schedule(settings, {})
     return settings
@@ -223,8 +221,11 @@ def parse_table(table: Table) -> Iterator[Options]:
     table = dict(table)
     is_default = table.pop(ADAPT_DETECTOR, "detector" not in table)
     adds_loss = table.pop(ADDS_LOSS, False)
+    only = table.pop(ONLY, None)
     for combination in expand_options(table):
         parsed = parse_options(combination)
+        if only:
+            parsed[ONLY] = tuple(only)
         parsed[ADAPT_DETECTOR] = is_default and not names_detector(parsed.get("param", ()))
         parsed[ADDS_LOSS] = adds_loss
         yield parsed

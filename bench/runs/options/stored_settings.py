@@ -164,5 +164,6 @@ def without_layout(settings: Settings) -> Settings:
     """Return settings without the keys that a resumed run keeps, whatever its profile says."""
     unset: dict[str, Any] = {"section": "", "routed": False, "declared": {}, "old_horizon": False}
     unset |= {"old_network": False, "old_ranks": False, "clock": Clock.WALL, "check_clock": False}
+    unset |= {"profile": ""}
     grids = [msgspec.structs.replace(grid, **unset) for grid in settings.grids]
     return join_grids(grids, settings.project)

@@ -51,9 +51,10 @@ def drop_repeated_cells(grids: Sequence[Settings]) -> list[Settings]:
 
 def _identify(grid: Settings, algorithm: str, n: int, fault: str) -> Hashable:
     """Return what is equal for the same cell of two grids."""
-    alone = keep_algorithms(grid, (algorithm,))
-    alone = replace(alone, also=(), project=False, brief=False, section="")
-    return repr(replace(alone, nodes=(n,), faults=(fault,), trials=0))
+    parameters = sorted(grid.parameters.get(algorithm, {}).items())
+    alone = replace(grid, algorithms=(algorithm,), nodes=(n,), faults=(fault,), parameters={})
+    conditions = replace(alone, also=(), project=False, brief=False, section="", trials=0)
+    return repr((conditions, parameters))
 
 
 def keep_algorithms(grid: Settings, names: tuple[str, ...]) -> Settings:

@@ -90,6 +90,13 @@ def _uses_detector(algorithm: str) -> bool:
     return find_algorithm(algorithm).model.pulse is None
 
 
+def list_combinations(
+    assignments: Iterable[Assignment], declared: Mapping[str, Parameter]
+) -> list[dict[str, str]]:
+    """List the values of one algorithm's parameters in each of its grids."""
+    return [{it.name: it.text for it in one} for one in _combine(assignments, declared)]
+
+
 def _combine(
     assignments: Iterable[Assignment], declared: Mapping[str, Parameter]
 ) -> list[Combination]:

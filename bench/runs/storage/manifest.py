@@ -1,6 +1,7 @@
 """Define what `manifest.json` holds: what was run, with which code, and on which machine."""
 
 import math
+import re
 from collections.abc import Mapping
 from typing import Annotated, Any
 
@@ -14,6 +15,7 @@ from bench.trial.network.measurements import Measurement, is_same_network
 from bench.trial.row import NEW_RULES_SCHEMA, SCHEMA
 
 Sources = dict[str, dict[str, str]]  # of each algorithm, the SHA-256 of its files
+ONE_DEFAULT_SCHEMA = 11  # since then, no profile means `default`
 # Other keys are left out while they are empty
 ALWAYS_STORED = ("machine", "versions", "calibration", "skipped", "not_applicable")
 
@@ -81,6 +83,8 @@ class Manifest(Struct):
     run: str = ""
     created: str = ""
     command: str = ""
+    # Whether that named no profile when this still meant other conditions than `default`
+    old_defaults: bool | None = None
     settings: Settings | None = None
     sources: Sources = {}
     bases: Sources = {}  # of the built-in code from which an algorithm derives, or that reruns it
@@ -97,6 +101,7 @@ class Manifest(Struct):
     one_shot: list[str] = []  # the algorithms that the suite restarts after a crash
     own_heartbeats: list[str] = []  # the users' algorithms that run no failure detector
     defaults: dict[str, dict[str, str]] = {}  # of the parameters of users' algorithms
+    measured: dict[str, dict[str, str]] = {}  # the values that those declare and ran with instead
     # For `--ids best` and `worst`, the algorithms whose case was found by a search
     searched: dict[str, list[str]] = {}
     measurements: dict[str, Measurement] = {}  # what the latency files held, by name
@@ -136,6 +141,8 @@ class Manifest(Struct):
             manifest.settings = _with_old_network(manifest.settings)
         if manifest.settings and "old_ranks" not in stored["settings"]:
             manifest.settings = _with_old_ranks(manifest.settings)
+        if manifest.schema < ONE_DEFAULT_SCHEMA and _lacks_profile(manifest):
+            manifest.old_defaults = True
         # Earlier versions did not call a run finished if it skipped trials, but counted its trials
         if manifest.skipped and manifest.trials is not None:
             manifest.finished = True
@@ -144,12 +151,6 @@ class Manifest(Struct):
     def parse_hosts(self) -> dict[str, Host]:
         """Return what a report reads of `hosts`, which stays plain for the engines."""
         return convert(self.hosts, dict[str, Host])
-
-    @property
-    def lacks_profile(self) -> bool:
-        """Return whether it was started by the command `run`, without `--profile`."""
-        words = [word.partition("=")[0] for word in self.command.split()]
-        return "run" in words and "--profile" not in words
 
     def list_property_columns(self) -> list[str]:
         """List the columns that `trials.csv` has for node properties, after all others."""
@@ -184,6 +185,14 @@ class Manifest(Struct):
         theirs = other.measurements
         own = self.measurements.items()
         return [name for name, it in own if not is_same_network(theirs.get(name, it), it)]
+
+
+def _lacks_profile(manifest: Manifest) -> bool:
+    """Return whether `run`, as a command or in Python, ran algorithms without a profile."""
+    if manifest.settings is None or manifest.settings.profile != "default":
+        return False
+    is_run = re.search(r"^\S+ run\b|\b(eb|bench)\.run\b", manifest.command)
+    return bool(is_run) and not re.search(r"--profile\b|\bprofile=", manifest.command)
 
 
 def _with_brief(settings: Settings) -> Settings:
