@@ -2,7 +2,7 @@
 //
 // Build it beside go.mod with `go mod tidy && go build -o etcd etcd_raft.go`, and run
 //
-//	election-bench run -a ./etcd,raft -n 3,5,9 -f none,leader-crash -e simulate
+//	election-bench run --profile pipes -a ./etcd,raft -n 3,5,9 -f none,leader-crash -e simulate
 //
 // Debian has all that it imports in golang-etcd-server-dev, golang-github-gogo-protobuf-dev and
 // golang-github-golang-protobuf-1-3-dev. `apt-get download` and `dpkg -x` unpack these three alone; with their dependencies
