@@ -15,6 +15,7 @@ from bench.cli import cli
 from bench.errors import __version__
 from bench.report.data.load import load_results
 from bench.report.text.summary_csv import tabulate_summary
+from bench.runs.options.profiles import PROFILE_KEYS
 from bench.trial.events import EVENT_TEMPLATES, Event
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import parse_faults
@@ -80,6 +81,17 @@ def test_a_page_shows_only_commands_and_options_that_exist() -> None:
     """This also covers the blocks that run only nightly, or never."""
     for page in PAGES:
         assert unknown_words(page.read_text()) == [], page.name
+
+
+def test_no_example_names_the_default_profile() -> None:
+    naming = re.compile(r"""--profile[ =]default\b|profile=["']default["']""")
+    pages = (ROOT / "README.md", *DOCS.rglob("*.md"))
+    assert [page.name for page in pages if naming.search(page.read_text())] == []
+
+
+def test_every_key_of_a_profile_is_documented() -> None:
+    text = (DOCS / "formats.md").read_text()
+    assert [key for key in PROFILE_KEYS if f"| `{key} = " not in text] == []
 
 
 def test_an_unknown_command_or_option_is_noticed() -> None:

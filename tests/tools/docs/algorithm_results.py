@@ -130,7 +130,7 @@ def format_prevote() -> str:
     rows = []
     for title, setting in RAFT_SETTINGS.items():
         with TemporaryDirectory() as folder:
-            run = api.run(profile="default", param=setting, out=Path(folder, "run"), **options)
+            run = api.run(param=setting, out=Path(folder, "run"), **options)
         sections = list_sections(run.textbook)
         cells = [section.columns[DOWNTIME]["raft"] for section in sections]
         rows.append([title, *("; ".join([cell.format(has_interval=True), *cell.remarks]) for cell in cells)])

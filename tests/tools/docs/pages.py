@@ -92,9 +92,12 @@ def shorten(command: str) -> str:
         return command
     if "--resume" in command:
         return re.sub(r" --for \S+", " --for 1s --no-report", command)
-    command = re.sub(r" (-t|--trials|--delta) \S+", "", command.partition(" #")[0])  # an option may be given once
-    calibrated = "" if any(name in command for name in (*RECIPES, *SYSTEMS)) else " --delta 50ms"
-    return f"{command} -t 1{calibrated} --no-report"
+    command = re.sub(r" (-t|--trials) \S+", "", command.partition(" #")[0])  # an option may be given once
+    # A typed δ changes how the defaults give way, so it is added only where δ may be calibrated
+    may_calibrate = ("--profile" in command or "--project" in command) and "--delta" not in command
+    if may_calibrate and not any(name in command for name in (*RECIPES, *SYSTEMS)):
+        command += " --delta 50ms"
+    return f"{command} -t 1 --no-report"
 
 
 def copy_linked_files(text: str, folder: Path) -> None:
