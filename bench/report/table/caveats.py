@@ -2,7 +2,6 @@
 
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import replace
 
 from algorithms import ALGORITHMS
 from bench.report.data.measures import Caveat
@@ -11,6 +10,7 @@ from bench.report.table.cells import PERFECT_DETECTOR, Cell, Detection
 from bench.report.table.sections import Column
 from bench.trial.failure_detector import choose_times
 from bench.trial.format_names_and_units import format_range, join_names, name_some
+from bench.trial.labels import unique_labels
 
 PERIOD_PARAMETERS = ("heartbeat", "period")  # what the built-in algorithms call it
 
@@ -53,13 +53,12 @@ def describe_measured_values(results: Results) -> Iterator[str]:
 
     Someone who edits a default in a copy of a built-in algorithm would otherwise see no effect.
     """
-    for algorithm, texts in results.metadata.measured.items():
-        variants = (it for it in results.variants.values() if it.algorithm == algorithm)
-        if variant := next(variants, None):
-            values = join_names([f"{name}={text}" for name, text in texts.items()])
-            label = replace(variant, settings="", clock="").label
-            how = "--param or a subclass sets another value"
-            yield f"{label} runs with {values}, declared as measured, and not the default; {how}."
+    measured = results.metadata.measured
+    # By its file, since a copy has the name of its original
+    for algorithm, label in unique_labels(measured).items():
+        values = join_names([f"{name}={text}" for name, text in measured[algorithm].items()])
+        how = "--param or a subclass overrides a measured value"
+        yield f"{label} is measured with {values}, in place of its defaults; {how}."
 
 
 def list_omissions(labelled: Iterable[tuple[str, Cell]]) -> Iterator[str]:

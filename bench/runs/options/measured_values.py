@@ -43,12 +43,15 @@ def _complete_table(table: Table, typed: Sequence[Assignment]) -> Table:
     added = list[Assignment]()
     for owner, node_class in load_node_classes(names).items():
         own = [it for it in given if it.owner == owner]
-        measured = read_measured(node_class)
-        # Where a profile only restores a default, the run omits it like all other defaults
-        restored = [Assignment(owner, it, node_class.parameters[it].default) for it in measured]
-        given = [it for it in given if it not in restored or it in typed]
-        for assignment in own:
-            measured.pop(assignment.name, None)
+        measured = {}
+        for name, text in read_measured(node_class).items():
+            values = [it for it in own if it.name == name]
+            default = Assignment(owner, name, node_class.parameters[name].default)
+            if not values:
+                measured[name] = text
+            elif values == [default] and default not in typed:
+                # The profile only restores the default, and a run omits those
+                given.remove(default)
         measured |= _shorten_heartbeat(node_class, measured, own, list_deltas(table))
         added += [Assignment(owner, name, text) for name, text in measured.items()]
     return table | {"param": [*added, *given]}
