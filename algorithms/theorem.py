@@ -293,6 +293,10 @@ def _no_counts(arrangement: Arrangement) -> dict[str, Any]:
     return {}
 
 
+def _no_corollary(_changed: Mapping[str, Any]) -> None:
+    return None
+
+
 def _undeclared_epochs(arrangement: Arrangement) -> int:
     return 1
 
@@ -323,6 +327,9 @@ class Claims(msgspec.Struct, frozen=True, kw_only=True):
             number), for algorithms whose count depends on it.
         best_case: n -> (ids, initiators) that cause the fewest messages, or None.
         worst_case: the same for the most.
+        corollary: `all` and `one` are for the default parameters. Given the parsed parameters that
+            differ from those, this returns claims with their `all` and `one`, or None if they
+            are unknown. Reports ask it for built-in algorithms.
     """
 
     messages: Callable[[Arrangement], dict[str, int]] = _no_counts
@@ -340,6 +347,7 @@ class Claims(msgspec.Struct, frozen=True, kw_only=True):
     drawn: type[Message] | None = None
     best_case: Extreme | None = None
     worst_case: Extreme | None = None
+    corollary: Callable[[Mapping[str, Any]], "Claims | None"] = _no_corollary
 
     def __post_init__(self) -> None:
         if self.one is None:

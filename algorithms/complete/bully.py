@@ -241,14 +241,19 @@ class Bully(Node):
     #
     # Complexity: at best the highest node starts, and at worst the lowest, or all. The mean is over
     # a uniform initiator. Each text is for n live nodes, and its function for `a` of n. With only
-    # the leader dead, they give n, n(2n − 1)/6 + n − 1 and n(n − 1). `suspects=skip` saves T, and
-    # each candidate's requests to crashed nodes.
+    # the leader dead, they give n, n(2n − 1)/6 + n − 1 and n(n − 1).
     _BEST = Formula("n−1", lambda n, a: n - a + n - 1)
     _MEAN = Formula(
         "(n²−1)/3 + n−1",
         lambda n, a: (a * a - 1) / 3 + (n - a) * (a + 1) / 2 + n - 1,
     )
     _WORST = Formula("n²−1", lambda n, a: a * (a - 1) + (n - a) * a + n - 1)
+    # `suspects=skip` saves T, and each candidate's requests to crashed nodes. So the first election
+    # is the same, and a leader crash costs n − 1, n(n − 2)/3 + n − 1 and (n − 1)².
+    _SKIP_BEST = Formula(_BEST.text, lambda n, a: n - 1)
+    _SKIP_MEAN = Formula(_MEAN.text, lambda n, a: (a * a - 1) / 3 + n - 1)
+    _SKIP_WORST = Formula(_WORST.text, lambda n, a: a * (a - 1) + n - 1)
+    _SKIP = Claims(all=Bounds(_SKIP_WORST), one=Bounds(_SKIP_BEST, _SKIP_MEAN, _SKIP_WORST))
     # The gate checks these. `Bounds` are the best, mean and worst count if `all` start, or `one`.
     claims = Claims(
         messages=lambda arrangement: _messages(arrangement),
@@ -261,6 +266,7 @@ class Bully(Node):
         source="Garcia-Molina 1982",
         best_case=lambda n: (ascending(n), (n - 1,)),
         worst_case=lambda n: (ascending(n), everyone(n)),
+        corollary=lambda changed: Bully._SKIP if changed == {"suspects": "skip"} else None,
     )
 
 

@@ -288,6 +288,7 @@ class Lamport(Node):
             source="after Lamport 1978",
             best_case=lambda n: (ascending(n), (0,)),
             worst_case=lambda n: (ascending(n), everyone(n)),
+            corollary=lambda it: _with_random_clocks(it["clock"]) if set(it) == {"clock"} else None,
         ),
     )
     named_variants = (_CLOCK_MODE,)
@@ -350,6 +351,24 @@ def _clock_counts(live: int, candidates: int) -> dict[str, int]:
         "Object": candidates * (candidates - 1) // 2,
         "Coordinator": live - 1,
     }
+
+
+def _with_random_clocks(highest: int) -> Claims:
+    """Bound the counts of `clock` mode if clocks start between 0 and `highest`.
+
+    Any number k of nodes may then outrank a single initiator: 2(n − 1) + kn + k(k − 1)/2 messages.
+    """
+    # The initiator's clock ticks first. So k has the mean (n − 1)q²/2, and k(k − 1) has the mean
+    # (n − 1)(n − 2)q³/3
+    q = highest / (highest + 1)
+
+    def mean(n: int, live: int) -> float:
+        if live < n:  # the last election has set the clocks
+            return float("nan")
+        return (n - 1) * (2 + n * q**2 / 2 + (n - 2) * q**3 / 6)
+
+    worst = "(3n+2)(n−1)/2"
+    return Claims(all=Bounds(worst), one=Bounds("2(n−1)", Formula("≈ (2n+5)(n−1)/3", mean), worst))
 
 
 def _clock_ranges(arrangement: Arrangement) -> dict[str, range]:

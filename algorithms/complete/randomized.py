@@ -91,7 +91,14 @@ class Randomized(Node):
         epochs=lambda _: 1,
         bits="O(log n) a message",
         source="folklore",
+        corollary=lambda it: _with_range(it["range"]) if set(it) == {"range"} else None,
     )
+
+
+def _with_range(values: int) -> Claims:
+    """Bound the counts if nodes draw from so many values."""
+    mean = Formula("n(n−1)R/(R−1)", lambda n, live: live * (live - 1) * values / (values - 1))
+    return Claims(all=Bounds("n(n−1)", mean, "∞"))
 
 
 def _replay_draws(arrangement: Arrangement) -> tuple[int, Position]:

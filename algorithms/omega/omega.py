@@ -115,14 +115,16 @@ class Omega(Node):
     #
     # Complexity: no messages for an election, but heartbeats forever: n(n − 1) in each period, or
     # n − 1 with `senders=leader`.
+    _NO_MESSAGES = Bounds(Formula("0, and n(n−1) or n−1 heartbeats a period", lambda n, a: 0))
     claims = Claims(
         # All are periodic
         messages=lambda arrangement: {},
         leader=lambda arrangement: min(arrangement.live_ids),
-        all=Bounds(Formula("0, and n(n−1) or n−1 heartbeats a period", lambda n, a: 0)),
+        all=_NO_MESSAGES,
         time="a timeout for each lower id that is dead",
         bits="O(1) a message",
         source="Chandra, Hadzilacos and Toueg 1996",
+        corollary=lambda _: Claims(all=Omega._NO_MESSAGES),
     )
 
 

@@ -440,7 +440,21 @@ class Raft(PayloadReplica):
         bits="O(log n) a message",
         source="Ongaro and Ousterhout 2014",
         best_case=lambda n: (ascending(n), (0,)),
+        corollary=lambda changed: _with_options(**changed),
     )
+
+
+def _with_options(
+    pre_vote: bool = False, check_quorum: bool = False, heartbeat: float = 0, **others: object
+) -> Claims | None:
+    """Bound the counts with PreVote. CheckQuorum and more frequent heartbeats change none."""
+    if others or heartbeat > Raft.timeout / 2:
+        return None
+    if not pre_vote:
+        return Raft.claims
+    one = Formula("5(n−1)", lambda n, a: 3 * (n - 1) + 2 * (a - 1))
+    mean = Words("5(n−1), and more for each further candidate")
+    return Claims(all=Bounds(one, mean, "unbounded"), one=Bounds(one))
 
 
 def _messages(arrangement: Arrangement) -> dict[str, int]:

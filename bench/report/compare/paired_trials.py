@@ -2,55 +2,18 @@
 
 from functools import lru_cache
 from itertools import product
-from typing import Any, NamedTuple
+from typing import Any
 
 import pandas as pd
 
 from algorithms import ALGORITHMS
-from algorithms.model import Arrangement
+from bench.report.data.arranged_elections import ArrangedElection, arrange, list_elections
 from bench.report.data.grouping import CELL_COLUMNS, Variant
 from bench.report.data.results import Results
-from bench.trial.execution_record import EventKind
-from bench.trial.fault_log import list_targets
-from bench.trial.network.topology import make_arrangement
-from bench.trial.parameter_units import resolve_units, split_parameters
-from bench.trial.resolve import parse_parameters
+from bench.trial.parameter_units import split_parameters
 from bench.trial.scenario import find_variant
 
 Counts = dict[str, dict[Any, int]]  # of messages, by type and pair of trials
-
-
-class ArrangedElection(NamedTuple):
-    """What a theorem says something about, as columns of a run; lists are texts."""
-
-    algorithm: str
-    parameters: str
-    topology: str
-    ids: str
-    initiators: str
-    dead: str
-    crashed: str
-    seed: int  # 0 if nothing depends on it
-
-
-def _read_numbers(text: str) -> tuple[int, ...]:
-    return tuple(map(int, text.split(","))) if text else ()
-
-
-def _arrange(election: ArrangedElection) -> Arrangement:
-    """Convert an election to the arrangement that a theorem takes."""
-    node_class = ALGORITHMS[election.algorithm]
-    chosen = split_parameters(election.parameters)
-    return make_arrangement(
-        node_class,
-        ids=_read_numbers(election.ids),
-        initiators=_read_numbers(election.initiators),
-        dead=_read_numbers(election.dead),
-        crashed=_read_numbers(election.crashed),
-        parameters=parse_parameters(node_class, resolve_units(node_class.parameters, chosen)),
-        topology=election.topology,
-        seed=election.seed,
-    )
 
 
 @lru_cache(maxsize=100_000)
@@ -62,7 +25,7 @@ def predict_counts(election: ArrangedElection) -> str:
     """
     claims = find_variant(election.algorithm, split_parameters(election.parameters)).claims
     try:
-        arrangement = _arrange(election)
+        arrangement = arrange(election)
         if not claims.exact(arrangement):
             return ""
         ranges = claims.ranges(arrangement).values()
@@ -87,12 +50,9 @@ def _predict_all(results: Results) -> "pd.Series[str]":
     for name, node_class in ALGORITHMS.items():
         if node_class.model.topology == "any" or node_class.claims.drawn:
             seeded.append(name)
-    crashes = [",".join(map(str, list_targets(it, EventKind.CRASH))) for it in rows["fault_log"]]
     is_seeded = rows["algorithm"].isin(seeded)
     seeds = rows["seed"].where(is_seeded, 0)
-    elections = rows.assign(crashed=crashes, seed=seeds)
-    elections = elections[list(ArrangedElection._fields)]
-    counts = [predict_counts(ArrangedElection(*row)) for row in elections.itertuples(index=False)]
+    counts = [predict_counts(it) for it in list_elections(rows.assign(seed=seeds))]
     fixed = pd.Series(counts, rows.index, dtype=object)
     return fixed.reindex(trials.index, fill_value="")
 

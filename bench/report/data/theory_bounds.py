@@ -6,16 +6,40 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
+from algorithms.model import Claims
 from bench._support.stats import harmonic
-from bench.report.data.grouping import CellKey, Variant, own_topologies, pick
+from bench.report.data.arranged_elections import ArrangedElection, arrange, list_elections
+from bench.report.data.grouping import CELL_COLUMNS, CellKey, Variant, own_topologies, pick
 from bench.report.data.results import Results, once
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS
 from bench.trial.ids_initiators_seed import BY_ID
-from bench.trial.parameter_units import normalize_parameters
+from bench.trial.parameter_units import normalize_parameters, split_parameters
+from bench.trial.resolve import find_variant, parse_parameters
 
 # The case of a theorem that each arrangement of the ids measures
 CASES = {"best": "best", "random": "mean", "worst": "worst"}
+
+
+def find_claims(variant: Variant) -> Claims | None:
+    """Return the bounds of a built-in algorithm with its parameters, or None if it has none."""
+    known = variant.built_in
+    if known is None:
+        return None
+    changed = split_parameters(normalize_parameters(variant.parameters, known.parameters))
+    if not changed:
+        return known.claims
+    try:
+        values = parse_parameters(known, changed)
+    except ValueError:  # a duration, or a parameter of an earlier version
+        return None
+    return known.claims.corollary({name: values[name] for name in changed})
+
+
+def find_nearest_claims(variant: Variant) -> Claims | None:
+    """Return the result of `find_claims`, or else the claims for the default parameters."""
+    known = variant.built_in
+    return (find_claims(variant) or known.claims) if known else None
 
 
 def predict(
@@ -25,13 +49,13 @@ def predict(
 
     There is a row for each size with at least two live nodes, and none if no closed form applies.
     Formulas exist for built-in algorithms, the faults `none` (n live nodes) and `leader-crash` (n -
-    1), and the `initiators` `all` and `one`. The `parameters` may select a named variant.
+    1), and the `initiators` `all` and `one`. They are those of `find_nearest_claims`.
     """
     columns = ("best", "mean", "worst")
-    known = Variant(algorithm, parameters=parameters).built_in
-    if known is None or fault not in BASELINE_FAULTS or initiators not in ("all", "one"):
+    claims = find_nearest_claims(Variant(algorithm, parameters=parameters))
+    if claims is None or fault not in BASELINE_FAULTS or initiators not in ("all", "one"):
         return pd.DataFrame(columns=columns, dtype=float)
-    bounds = getattr(known.claims, initiators)
+    bounds = getattr(claims, initiators)
     formulas = [getattr(bounds, column).value for column in columns]
     dead = int(read_fault(fault).is_leader_crash)
     sizes = [n for n in nodes if n - dead >= 2]
@@ -72,19 +96,19 @@ def predict_messages(
 ) -> pd.DataFrame:
     """Return the theorem's message counts for an algorithm as it ran (see `predict`).
 
-    The result is empty if the formulas do not apply: with non-default parameters, dead nodes or
-    heartbeats, or if neither all nodes nor exactly one initiated.
+    The result is empty if the formulas do not apply to some cell (see `_find_cell_claims`), or if
+    neither all nodes nor exactly one initiated.
     """
-    columns = ["algorithm", "fault", "parameters", "n", "starts", "dead"]
-    rows = pick(results.finished[columns], algorithm=algorithm, fault=fault)
+    rows = pick(results.finished[[*CELL_COLUMNS, "starts"]], algorithm=algorithm, fault=fault)
     starts = rows.loc[rows["n"] == rows["n"].max(), "starts"].unique()
-    settings = rows[["parameters", "dead"]].drop_duplicates().itertuples(index=False)
-    fits = len(starts) == 1 and all(_has_theorem(results, algorithm, fault, *it) for it in settings)
-    variant = results.variant(algorithm)
+    settings = rows["parameters"].unique()
+    cells = rows[CELL_COLUMNS].drop_duplicates().itertuples(index=False)
+    is_covered = all(_find_cell_claims(results, CellKey(*cell)) for cell in cells)
+    fits = is_covered and len(starts) == len(settings) == 1
     # If only some nodes start, there is no formula
-    initiators = starts[0] if fits else "some"
+    initiators, parameters = (starts[0], settings[0]) if fits else ("some", "")
     spec = results.conditions(fault).fault
-    cases = predict(variant.algorithm, spec, initiators, nodes, variant.parameters)
+    cases = predict(results.variant(algorithm).algorithm, spec, initiators, nodes, parameters)
     return cases if _has_any_initiator(results, fault) else cases.assign(mean=np.nan)
 
 
@@ -100,23 +124,54 @@ def predict_cells(results: Results) -> dict[CellKey, float]:
     found = {}
     for key, rows in results.cell_rows.items():
         first = rows[0]
-        algorithm, parameters, n, fault, dead = key
-        case = CASES.get(ids[first]) if _has_any_initiator(results, fault) else None
-        live = n - results.conditions(fault).spec.is_leader_crash
-        has_formula = _has_theorem(results, algorithm, fault, parameters, dead)
-        known = results.variant(algorithm).built_in
-        if known and case and has_formula and starts[first] != "some" and live >= 2:
-            bounds = getattr(known.claims, starts[first])
-            found[key] = _evaluate(getattr(bounds, case).value, n, live)
+        case = CASES.get(ids[first]) if _has_any_initiator(results, key.fault) else None
+        live = key.n - results.conditions(key.fault).spec.is_leader_crash
+        claims = _find_cell_claims(results, key)
+        if claims and case and starts[first] != "some" and live >= 2:
+            bounds = getattr(claims, starts[first])
+            found[key] = _evaluate(getattr(bounds, case).value, key.n, live)
     return found
 
 
-def _has_theorem(results: Results, algorithm: str, fault: str, parameters: str, dead: str) -> bool:
-    """Return whether an algorithm is built in, and ran as its theorem assumes."""
-    known = results.variant(algorithm).built_in
-    if known is None or dead or not results.conditions(fault).has_theorems:
+@once
+def _find_cell_claims(results: Results, key: CellKey) -> Claims | None:
+    """Return the bounds for a cell, or None unless it ran as its theorem assumes.
+
+    The formulas assume that no node is dead from the start, and that all learn of a crash at once.
+    With heartbeats that depends on the links, so the counts of the trials must confirm it.
+    """
+    conditions = results.conditions(key.fault)
+    if key.dead or conditions.fault not in BASELINE_FAULTS:
+        return None
+    algorithm = results.variant(key.algorithm).algorithm
+    claims = find_claims(Variant(algorithm, parameters=key.parameters))
+    if claims is None or not conditions.beats:
+        return claims
+    trials = results.trials.iloc[results.cell_rows[key]]
+    trials = trials[trials["finished"]].assign(algorithm=algorithm)
+    live = key.n - conditions.spec.is_leader_crash
+    return claims if _is_confirmed(claims, trials, key.n, live) else None
+
+
+def _is_confirmed(claims: Claims, trials: pd.DataFrame, n: int, live: int) -> bool:
+    """Return whether there are trials, and each sent exactly the messages of its theorem."""
+    if trials.empty:
         return False
-    return not normalize_parameters(parameters, known.parameters)
+    best = _evaluate(claims.all.best.value, n, live)
+    worst = _evaluate(claims.all.worst.value, n, live)
+    if best == worst and (trials["starts"] == "all").all():
+        return bool((trials["messages"] == best).all())
+    return all(map(_is_exact_count, list_elections(trials), trials["messages"]))
+
+
+def _is_exact_count(election: ArrangedElection, messages: int) -> bool:
+    """Return whether the theorem gives an election exactly so many messages."""
+    claims = find_variant(election.algorithm, split_parameters(election.parameters)).claims
+    try:
+        arrangement = arrange(election)
+        return claims.exact(arrangement) and sum(claims.messages(arrangement).values()) == messages
+    except (ValueError, LookupError):  # it needs the random draws, which no row has
+        return False
 
 
 def lower_bounds(results: Results, fault: str, algorithms: Sequence[str]) -> list[LowerBound]:

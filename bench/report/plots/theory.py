@@ -13,7 +13,7 @@ from bench.report.data.grouping import Variant
 from bench.report.data.measures import MESSAGES
 from bench.report.data.results import Results, once
 from bench.report.data.statistic import MEAN
-from bench.report.data.theory_bounds import lower_bounds, predict_messages
+from bench.report.data.theory_bounds import find_claims, lower_bounds, predict_messages
 from bench.report.plots.drawing.page_figure import THEOREM, Guide, plot_table
 from bench.report.plots.drawing.style import DASHED
 from bench.report.table.by_axis import Curve, Panel, tabulate
@@ -104,10 +104,10 @@ def _label(results: Results, panel: Panel, curve: Curve) -> str:
 
 def mean_formula(variant: Variant, fault: str) -> str:
     """Return the theorem's mean for a first election if it is short, else an empty string."""
-    known = variant.built_in
-    if known is None or not read_fault(fault).is_none:
+    claims = find_claims(variant)
+    if claims is None or not read_fault(fault).is_none:
         return ""
-    text = known.claims.all.mean.text
+    text = claims.all.mean.text
     is_short = len(text) <= 12 and "n" in text and not re.search("[a-z]{4}", text)
     is_exact = not text.startswith("≈") and "O" not in text
     return text if is_short and is_exact else ""

@@ -11,7 +11,7 @@ from algorithms.formula import Formula
 from bench._support.formula_finder import FOUND, Spread, describe_counts
 from bench.report.data.conditions import SINGLE_INITIATORS, Conditions
 from bench.report.data.grouping import Variant
-from bench.report.data.theory_bounds import predict
+from bench.report.data.theory_bounds import find_nearest_claims, predict
 from bench.trial.ids_initiators_seed import BY_ID
 
 # A formula's order shows at these sizes, where each order has this slope on log scales
@@ -68,8 +68,8 @@ def _proven_order(
     variant: Variant, conditions: Conditions, medians: "pd.Series[float]"
 ) -> str | None:
     """Return the order of the theorem's mean, or of the case that ids in a fixed order reach."""
-    known = variant.built_in
-    if known is None:
+    claims = find_nearest_claims(variant)
+    if claims is None:
         return None
     fault = "none" if conditions.is_first else "leader-crash"
     initiators = "one" if conditions.initiators in SINGLE_INITIATORS else conditions.initiators
@@ -80,7 +80,7 @@ def _proven_order(
     reached = [case for case in ("best", "worst") if (medians == cases[case]).all()]
     is_average = conditions.has_random_ids and conditions.initiators not in BY_ID
     case = "mean" if is_average else next(iter(reached), None)
-    bounds = getattr(known.claims, initiators)
+    bounds = getattr(claims, initiators)
     crashed = 0 if conditions.is_first else 1
     count = _read_formula(getattr(bounds, case), crashed) if case else None
     small, large = LARGE_SIZES

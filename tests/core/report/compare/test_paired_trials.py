@@ -4,7 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from bench.report.compare.paired_trials import ArrangedElection, pair_trials, predict_counts
+from bench.report.compare.paired_trials import pair_trials, predict_counts
+from bench.report.data.arranged_elections import ArrangedElection
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import FAILED, SIMULATED, run_of, trials
 
