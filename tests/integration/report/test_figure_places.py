@@ -99,7 +99,7 @@ def test_each_panel_of_the_theorems_has_one_algorithm(small_bench):
     names = [{line.get_gid() for line in axes.lines} - {None} for axes in figure.axes]
     assert {len(own) for own in names} == {1}
     assert {"of:ring"} in names
-    assert "Raft" in " ".join(figure.notes)
+    assert "No theorem" not in " ".join(figure.notes)
 
 
 @pytest.mark.parametrize("downtimes", [[0.3, 0.5, 0.9], [0.265, 0.265, 0.266], [0.0, 0.4, 0.5]])

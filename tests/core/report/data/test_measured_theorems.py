@@ -76,6 +76,11 @@ def test_the_figure_denies_no_theorem(tmp_path: Path) -> None:
     assert formulas == ["n²−1", ""], "n² is the mean for n values only"
 
 
+def test_the_figure_names_settings_without_a_theorem(tmp_path: Path) -> None:
+    results = simulate(tmp_path / "run", "bully,ring", "none", param=["bully.coordinator=lower"])
+    assert "No theorem gives the count for these settings of Bully." in plot_bounds_by_n(results).notes
+
+
 @pytest.mark.parametrize(
     ("algorithm", "parameters"),
     [
