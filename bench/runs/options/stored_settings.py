@@ -1,7 +1,8 @@
 """Read the settings of a stored run, to replay or resume it."""
 
 from collections.abc import Mapping
-from contextlib import suppress
+from contextlib import redirect_stderr, suppress
+from io import StringIO
 from itertools import product
 from typing import Any
 
@@ -106,11 +107,17 @@ def check_resumed(settings: Settings, options: dict[str, Any], profile: str | No
     # An earlier version may have fitted the profile's δ to places without a node
     fitted = {"delta": settings.delta} if settings.old_network and profile else None
     settings = without_layout(restate_old_settings(settings, options))
-    if fitted and is_started_by(settings, fitted | options, profile or ""):
-        return
-    # The command that started a run resumes it, whatever grids its lists made
-    if (options or profile) and is_started_by(settings, options, profile or ""):
-        return
+    try:
+        check_agreement(settings, options, profile)
+    except BadInputError:
+        # The command that started a run resumes it, whatever grids its lists made
+        commands = [fitted | options, options] if fitted else [options]
+        if not any(is_started_by(settings, it, profile or "") for it in commands):
+            raise
+
+
+def check_agreement(settings: Settings, options: dict[str, Any], profile: str | None) -> None:
+    """Check that options and a profile only repeat values of the `settings`."""
     options = dict(options)
     named = options.pop("algorithms", "")
     if named and canonical_names(read_algorithms(named)) != canonical_names(settings.names):
@@ -135,7 +142,8 @@ def is_started_by(settings: Settings, options: dict[str, Any], profile: str) -> 
     older = options | {ADAPT_DETECTOR: False}
     # A file that was added to `algorithms/` since then is no part of the run
     added = list(filter(get_added_stem, settings.names))
-    with suppress(BadInputError):
+    # The notes would be about a run that does not take place
+    with suppress(BadInputError), redirect_stderr(StringIO()):
         for make, flags in product((apply_profile, complete_options), (options, older)):
             asked = make(flags, profile, added=added)
             # Before schema 10, all algorithms of a grid had the same clock

@@ -145,6 +145,13 @@ def test_it_resumes_with_pipes_but_not_with_other_flags(tmp_path):
     assert list_results(run) == list_results(RELEASE)
 
 
+def test_a_resumed_run_has_no_note_on_the_default_profile(tmp_path):
+    start = ("run", "-a", "bully", "-n", "3", "-f", "leader-crash", "-t", "1", "-e", "simulate", "--no-report")
+    succeed(*start, "--param", "heartbeat.timeout=50ms,80ms", "-o", str(tmp_path / "run"))
+    resumed = succeed(*start, "--resume", "--param", "heartbeat.timeout=50ms,0.08s", "-o", str(tmp_path / "run"))
+    assert "election-bench:" not in resumed.stderr
+
+
 def test_its_page_offers_no_command_that_now_measures_something_else():
     assert " replay " in format_repeat(api.read(RELEASE))
     assert format_repeat(api.read(RELEASE.with_name("schema-11"))).startswith("election-bench run")
