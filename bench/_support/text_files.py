@@ -1,6 +1,5 @@
 """Read users' text files, however an editor or a spreadsheet has saved them."""
 
-import codecs
 import os
 import re
 from pathlib import Path
@@ -20,34 +19,31 @@ NESTING_TOKEN = re.compile(
     re.VERBOSE,
 )
 
-# Magic numbers of binary files, with what to tell the user
-BINARY_SIGNATURES = {
-    b"PK\x03\x04": "an archive; unpack it first",
-    b"%PDF": "a document; save its text as a plain file",
-    b"\x1f\x8b": "an archive; unpack it first",
-}
+# Latin-1 has a character for every byte, so that no file is refused for one letter in a comment.
+# Windows-1252 lacks five, among them the ü of a German console
+ENCODINGS = ["utf_8", "utf_16", "cp1252", "latin_1"]
 
 
-def to_utf8(data: bytes) -> bytes:
-    """Convert UTF-16 to UTF-8, and remove a byte-order mark."""
-    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        data = data.decode("utf-16", "replace").encode()
-    return data.removeprefix(codecs.BOM_UTF8)
+def decode_text(data: bytes) -> str:
+    """Decode a file in the first of `ENCODINGS` that fits, and normalize its line endings to LF."""
+    from charset_normalizer import from_bytes  # 9 ms and 1.7 MB, which only a reader should pay
+
+    # With an empty sample, and no regard for a declared encoding, only validity decides. By its
+    # statistics, the library took 59 of 3,000 short UTF-8 texts with symbols for something else
+    match = from_bytes(
+        data, steps=1, chunk_size=0, cp_isolation=ENCODINGS, preemptive_behaviour=False
+    ).best()
+    assert match is not None
+    return str(match).replace("\r\n", "\n").replace("\r", "\n")
 
 
-def read_text(path: Path, fallback: str | None = None) -> str:
-    """Read a text file, and normalize its line endings to LF.
-
-    `fallback` is the encoding of a file that is not in UTF-8 or UTF-16.
-
-    Raises:
-        ValueError: with the first line that is not UTF-8, or if the file is too large.
-    """
+def read_text(path: Path) -> str:
+    """Read and decode a text file, or raise ValueError if it is too large."""
     with path.open("rb") as file:
         data = file.read(MAX_FILE_BYTES + 1)
     if len(data) > MAX_FILE_BYTES:
         raise ValueError(f"it is larger than {MAX_FILE_BYTES // 10**6} MB; keep a part")
-    return decode_text(data, fallback)
+    return decode_text(data)
 
 
 def check_nesting(text: str) -> None:
@@ -73,32 +69,15 @@ def read_toml(path: Path) -> dict[str, Any]:
     return tomllib.loads(text)
 
 
-def explain_json(data: bytes, error: Exception) -> str:
+def explain_json(text: str, error: Exception) -> str:
     """Return a JSON error message with a line number instead of a byte offset."""
     reason = str(error)
     found = re.search(r" ?\(byte (\d+)\)", reason)
     if found is None:
         return reason
-    before = to_utf8(data)[: int(found[1])]
+    before = text.encode()[: int(found[1])]
     line = before.count(b"\n") + 1
     return f"line {line}: {reason.replace(found[0], '')}"
-
-
-def decode_text(data: bytes, fallback: str | None = None) -> str:
-    """Decode the content of a file as `read_text` does."""
-    for begin, what in BINARY_SIGNATURES.items():
-        if data.startswith(begin):
-            raise ValueError(f"it is {what}")
-    data = to_utf8(data)
-    try:
-        text = data.decode()
-    except UnicodeDecodeError as error:
-        if fallback:
-            return decode_text(data.decode(fallback).encode())
-        lines = data[: error.start].splitlines()
-        line = len(lines) or 1
-        raise ValueError(f"line {line} is not in UTF-8; save it as UTF-8") from None
-    return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
 def expand_home(text: str) -> str:

@@ -162,7 +162,7 @@ def read_baseline(path: Path) -> Baseline:
     except OSError as error:
         raise BadInputError(f"--baseline: {explain_unreadable(path, error)}") from None
     except ValueError as error:
-        reason = explain_json(text.encode(), error)
+        reason = explain_json(text, error)
         hint = "restore it, or delete it and run with --update"
         raise BadInputError(
             f"--baseline: {str(path)!r} is not a baseline: {reason}; {hint}"

@@ -11,6 +11,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from algorithms import ALGORITHMS
+from bench._support.text_files import decode_text
 from bench.regress.added_cases import ADDED_CASES
 from bench.regress.baseline import Baseline, Identity, algorithm_label, combine_sides, identity_of
 from bench.regress.renamed_messages import rename_entries, renamed_messages
@@ -226,7 +227,7 @@ def defines(file: Path, class_name: str) -> bool:
     if not class_name:
         return file.is_file()
     name = re.escape(class_name)
-    source = read_content(file).decode("utf-8-sig", errors="replace")
+    source = decode_text(read_content(file))
     return bool(
         re.search(rf"^\s*(class {name}\b|from .* import .*\b{name}\b|{name} =)", source, re.M)
     )

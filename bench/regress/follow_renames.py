@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from bench._support.git import git_output, git_text
+from bench._support.text_files import decode_text
 from bench.trial.loader.infer_class_name import parse_algorithm_classes
 from bench.trial.loader.origin import read_content
 
@@ -52,7 +53,7 @@ def has_class(source: bytes, class_name: str) -> bool:
         return bool(source)
     name = re.escape(class_name.rpartition(".")[2])
     binding = rf"^\s*(class {name}\b|from .* import .*\b{name}\b|{name} =|{name},$)"
-    return bool(re.search(binding, source.decode(errors="replace"), re.MULTILINE))
+    return bool(re.search(binding, decode_text(source), re.MULTILINE))
 
 
 def list_differences(top: Path, older: str, newer: Revision) -> Iterator[tuple[str, str]]:

@@ -16,7 +16,7 @@ def test_a_node_process_carries_no_heavy_library() -> None:
     assert "bench.engines.processes.node.worker" in loaded
     large = {"pandas", "numpy", "matplotlib", "scipy", "click", "rich", "jinja2", "psutil", "networkx"}
     assert not large.intersection(loaded)
-    assert not {"hashlib", "tomllib", "difflib", "importlib.metadata"}.intersection(loaded)
+    assert not {"hashlib", "tomllib", "charset_normalizer", "difflib", "importlib.metadata"}.intersection(loaded)
 
 
 def test_a_command_freezes_its_modules_for_the_garbage_collector() -> None:

@@ -34,7 +34,7 @@ def list_users_files(algorithm: str) -> list[str]:
 def list_unreached(algorithm: str, cases: Sequence[SampledCase]) -> list[str]:
     """List the unreached lines of each file, as in `elect.py:12-14, 31`."""
     files = list_users_files(algorithm)
-    trees = {file: ast.parse(read_text(Path(file), fallback="latin-1")) for file in files}
+    trees = {file: ast.parse(read_text(Path(file))) for file in files}
     classes = {base.__name__ for base in find_algorithm(algorithm).__mro__}
     reached = {file: set[int]() for file in trees}
     unreached = list[str]()

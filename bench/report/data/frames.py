@@ -121,13 +121,13 @@ def _stream_rows(path: Path, layout: Layout[Item], finished: bool) -> Iterator[I
         raise IrregularTableError
     try:
         with path.open("rb") as file:
-            header = read_header(path, file.readline(), layout)
+            header = read_header(path, file.readline().decode(), layout)
             if not all(header.names):
                 raise IrregularTableError
             for line in file:
                 if not line.endswith(b"\n") and not finished:  # the run was killed while writing it
                     return
-                row, invalid_cells = parse_line(line.rstrip(b"\r\n"), header, layout)
+                row, invalid_cells = parse_line(line.rstrip(b"\r\n").decode(), header, layout)
                 if invalid_cells:
                     raise IrregularTableError
                 yield row

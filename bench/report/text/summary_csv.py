@@ -13,7 +13,7 @@ import pandas as pd
 
 from bench._support.atomic_write import replace_file
 from bench._support.escaping import escape_csv, pad_decimals
-from bench._support.text_files import to_utf8
+from bench._support.text_files import decode_text
 from bench.errors import ElectionBenchWarning
 from bench.report.data.axes import Value, find_axes
 from bench.report.data.condition_columns import CONDITIONS
@@ -61,15 +61,14 @@ def write_summary(results: Results) -> None:
 def _read_columns(path: Path) -> list[str]:
     """Return the name of each column of a table that has a name or a value; none without a file."""
     try:
-        lines = [line for _, line in number_lines(to_utf8(read_file(path)), complete=True)]
+        lines = [line for _, line in number_lines(decode_text(read_file(path)))]
     except OSError:
         return []
     if not lines:
         return []
     csv.field_size_limit(MAX_CELL_CHARS)
     names, delimiter, _ = split_header(lines[0])
-    texts = (line.decode(errors="replace") for line in lines[1:])
-    rows = csv.reader(texts, delimiter=delimiter, skipinitialspace=True)
+    rows = csv.reader(lines[1:], delimiter=delimiter, skipinitialspace=True)
     return [column[0] for column in zip_longest(names, *rows, fillvalue="") if any(column)]
 
 

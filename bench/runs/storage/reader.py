@@ -12,7 +12,7 @@ import msgspec
 
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
-from bench._support.text_files import check_nesting, explain_json, to_utf8
+from bench._support.text_files import check_nesting, decode_text, explain_json
 from bench.errors import BadInputError, reading
 from bench.runs.storage.csv_values import InvalidCellError, cell_type
 from bench.runs.storage.lost_points import list_maxima
@@ -262,11 +262,11 @@ def _name_trials(trials: list[int]) -> str:
 def read_manifest(folder: Path) -> Manifest:
     """Read and validate the manifest of a run."""
     path = folder / "manifest.json"
-    data = b""
+    text = ""
     try:
-        data = to_utf8(read_file(path))
-        check_nesting(data.decode())
-        found = msgspec.json.decode(data, type=dict[str, Any])
+        text = decode_text(read_file(path))
+        check_nesting(text)
+        found = msgspec.json.decode(text, type=dict[str, Any])
         schema = found.get("schema")
         if schema not in range(1, SCHEMA + 1):
             known = f"this version reads 1 to {SCHEMA}"
@@ -280,7 +280,7 @@ def read_manifest(folder: Path) -> Manifest:
     except OSError as error:
         raise BadInputError(f"cannot read {str(path)!r}: {error.strerror}") from None
     except (ValueError, msgspec.DecodeError) as error:
-        reason = explain_json(data, error)
+        reason = explain_json(text, error)
         raise BadInputError(f"cannot read {str(path)!r}: {reason}") from None
 
 

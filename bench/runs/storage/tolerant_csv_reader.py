@@ -15,7 +15,7 @@ from typing import Any, Generic, NamedTuple, TypeVar
 import msgspec
 
 from bench._support.escaping import unescape_csv
-from bench._support.text_files import to_utf8
+from bench._support.text_files import decode_text
 from bench.errors import BadInputError
 from bench.runs.storage.csv_values import KIND_NAMES, InvalidCellError, parse_cell
 from bench.runs.storage.lost_points import LostPointError, check_maxima, check_notation
@@ -23,6 +23,8 @@ from bench.runs.storage.lost_points import LostPointError, check_maxima, check_n
 Item = TypeVar("Item", bound=msgspec.Struct)
 NOWAIT = getattr(os, "O_NONBLOCK", 0)  # Windows has no pipes among its files
 MAX_CELL_CHARS = 1 << 30  # characters; the ids of 65,536 nodes are one cell
+DELIMITERS = ",;\t"
+SNIFFED_CHARS = 2000  # the sniffer takes quadratic time on a damaged line with many quotes
 SIMILARITY_CUTOFF = 0.7  # difflib ratio above which an unknown column is taken for a misspelt one
 MISSING = re.compile(r"missing required field `(\w+)`")  # in a message of msgspec
 
@@ -110,14 +112,15 @@ def scan_table(path: Path, layout: Layout[Item], whole: bool) -> StoredTable[Ite
     """
     csv.field_size_limit(MAX_CELL_CHARS)
     try:
-        data = to_utf8(read_file(path))
+        data = read_file(path)
     except FileNotFoundError:
         return StoredTable([], [])
     except OSError as error:
         raise BadInputError(f"cannot read {str(path)!r}: {error.strerror}") from None
 
-    has_end = data.endswith((b"\n", b"\r"))
-    lines = number_lines(data, complete=whole or has_end)
+    text = decode_text(data if whole else drop_partial_line(data))
+    has_end = text.endswith("\n")
+    lines = number_lines(text)
     if not lines:
         return StoredTable([], [])
     _, first = lines.pop(0)
@@ -141,34 +144,51 @@ def scan_table(path: Path, layout: Layout[Item], whole: bool) -> StoredTable[Ite
     return StoredTable(list(rows.values()), unread)
 
 
-def number_lines(data: bytes, complete: bool) -> list[tuple[int, bytes]]:
-    """Return the non-empty lines with their numbers, without an incomplete last one."""
-    lines = list(enumerate(data.splitlines(), 1))
-    if lines and not complete:
-        del lines[-1]
+def drop_partial_line(data: bytes) -> bytes:
+    """Drop what follows the last line ending.
+
+    If that ended inside a character, the whole table would not be valid UTF-8.
+    """
+    end = max(data.rfind(b"\n"), data.rfind(b"\r")) + 1
+    # In UTF-16, a zero byte may complete the line ending
+    if end % 2 and data.startswith(b"\0", end):
+        end += 1
+    return data[:end]
+
+
+def number_lines(text: str) -> list[tuple[int, str]]:
+    """Return the non-empty lines with their numbers."""
+    numbered = enumerate(text.split("\n"), 1)
     # Editors and spreadsheets add lines without a cell
-    lines = [(number, line) for number, line in lines if line.strip(b' ,;\t"')]
+    lines = [(number, line) for number, line in numbered if line.strip(' ,;\t"')]
     # Such a line tells a spreadsheet what separates cells
-    if lines and lines[0][1].lower().startswith(b"sep="):
+    if lines and lines[0][1].lower().startswith("sep="):
         del lines[0]
     return lines
 
 
 def explain_line(error: Exception) -> str:
     """Explain why a line cannot be read."""
-    match error:
-        case InvalidCellError():
-            return str(error)
-        case UnicodeDecodeError():
-            return "it is not in UTF-8; save it as UTF-8"
+    if isinstance(error, InvalidCellError):
+        return str(error)
     return f"it is damaged: {error}"
 
 
-def split_header(line: bytes) -> Header:
+def sniff_delimiter(header: str) -> str:
+    """Return what separates the names in the first line of a table."""
+    sniffer = csv.Sniffer()
+    # In a single line, any delimiter is consistent, even the comma in a user's column `time, ms`
+    sniffer.preferred = sorted(DELIMITERS, key=header.count, reverse=True)
+    try:
+        return sniffer.sniff(header[:SNIFFED_CHARS], DELIMITERS).delimiter
+    except csv.Error:
+        return ","  # it has only one column
+
+
+def split_header(line: str) -> Header:
     """Split the first line of a table into the names of all its columns."""
-    text = line.decode(errors="replace")
-    delimiter = max(",;\t", key=text.count)
-    cells = next(csv.reader([text], delimiter=delimiter, skipinitialspace=True), [])
+    delimiter = sniff_delimiter(line)
+    cells = next(csv.reader([line], delimiter=delimiter, skipinitialspace=True), [])
     return Header([normalize_column(cell) for cell in cells], delimiter)
 
 
@@ -176,7 +196,7 @@ def normalize_column(name: str) -> str:
     return name.strip().lower().replace(" ", "_")
 
 
-def read_header(path: Path, line: bytes, layout: Layout[Any]) -> Header:
+def read_header(path: Path, line: str, layout: Layout[Any]) -> Header:
     """Parse the first line of a table; unknown columns are ignored."""
     names, delimiter, _ = split_header(line)
     added = [name for name in names if name and name not in layout.kinds]
@@ -196,22 +216,20 @@ def read_header(path: Path, line: bytes, layout: Layout[Any]) -> Header:
 
 
 def parse_line(
-    line: bytes, header: Header, layout: Layout[Item]
+    line: str, header: Header, layout: Layout[Item]
 ) -> tuple[Item, list[InvalidCellError]]:
     """Parse one line into a row, and list the optional cells that were invalid.
 
     An unreadable line raises ValueError or `csv.Error`, and one with a wrong scale LostPointError.
     """
-    (texts,) = csv.reader(
-        [line.decode()], delimiter=header.delimiter, strict=True, skipinitialspace=True
-    )
+    (texts,) = csv.reader([line], delimiter=header.delimiter, strict=True, skipinitialspace=True)
     if len(texts) != len(header.names):
         raise ValueError(f"it has {len(texts)} cells, and the first line has {len(header.names)}")
     # Without a Python loop over the cells, a run loads in five sixths of the time
     stripped = [*map(str.strip, texts)]
     cells: dict[str, Any] = dict(compress(zip(header.names, stripped, strict=True), stripped))
     cells.pop("", None)
-    if b"'" in line:
+    if "'" in line:
         cells |= {name: unescape_csv(text) for name, text in cells.items() if text[0] == "'"}
     if unbounded := header.unbounded:
         check_notation(cells, unbounded)

@@ -12,7 +12,7 @@ from importlib.machinery import all_suffixes
 from pathlib import Path
 from typing import NamedTuple
 
-from bench._support.text_files import to_utf8
+from bench._support.text_files import decode_text
 from bench.trial.loader.user_code import is_users_file
 
 OURS = frozenset(("algorithms", "bench", "election_bench"))
@@ -30,7 +30,7 @@ class Import(NamedTuple):
 def read_imports(file: Path) -> Iterator[Import]:
     """List the imports of a file, including those inside functions."""
     try:
-        tree = ast.parse(to_utf8(file.read_bytes()).decode("utf-8-sig", errors="replace"))
+        tree = ast.parse(decode_text(file.read_bytes()))
     except (OSError, SyntaxError, ValueError, RecursionError):
         return  # if the file is ever imported, that reports the error
     for node in ast.walk(tree):
@@ -128,7 +128,7 @@ def defines(file: Path, words: Sequence[str]) -> bool:
     """Return whether `words` is a single name that occurs in a file."""
     if len(words) != 1 or not file.is_file():
         return False
-    return words[0] in re.findall(r"\w+", file.read_text("utf-8", "replace"))
+    return words[0] in re.findall(r"\w+", decode_text(file.read_bytes()))
 
 
 class ImportGraph:

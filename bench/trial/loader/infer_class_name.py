@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 from bench._support.host.platforms import HAS_FORK
-from bench._support.text_files import to_utf8
+from bench._support.text_files import decode_text
 
 IMPORTS_SUITE = re.compile(rb"^(from|import) (election_bench|algorithms\.model)\b", re.MULTILINE)
 # The base classes of the suite that are no algorithms
@@ -73,7 +73,7 @@ def parse_algorithm_classes(source: bytes) -> list[str]:
     If no class plainly is one, list those that may inherit an algorithm from another file.
     """
     try:
-        module = ast.parse(to_utf8(source))
+        module = ast.parse(decode_text(source))
     except (SyntaxError, ValueError, RecursionError):
         return []
     found = list[str]()

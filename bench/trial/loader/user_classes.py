@@ -107,7 +107,7 @@ def check_source(path: str) -> None:
     """Refuse a Python file that is missing, cannot be read or has a syntax error."""
     check_file(path)
     try:
-        ast.parse(read_text(Path(path), fallback="latin-1"))
+        ast.parse(read_text(Path(path)))
     except OSError as error:
         raise LoadError(explain_unreadable(path, error)) from None
     except SyntaxError as error:

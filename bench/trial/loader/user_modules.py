@@ -5,14 +5,11 @@ They become a package of their own, so two projects may each have a `helper.py`.
 
 import builtins
 import importlib.util
-import io
 import os
-import re
 import sys
-import tokenize
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from functools import cache
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from pathlib import Path
@@ -20,12 +17,9 @@ from types import CodeType, ModuleType
 from typing import Any, NoReturn
 
 from bench._support.import_path import add_folder
-from bench._support.text_files import decode_text, to_utf8
+from bench._support.text_files import decode_text
 from bench.trial.loader.import_graph import INIT, ImportGraph, provides
 from bench.trial.loader.origin import Origin, make_origin
-
-# What names the encoding of a file, in its first or second line
-ENCODING = re.compile(rb"(.*\n)?[ \t\f]*#.*coding[:=]")
 
 
 def package_of(module: str) -> str:
@@ -33,35 +27,18 @@ def package_of(module: str) -> str:
     return module.partition(".")[0]
 
 
-def keep_lines(path: str, data: bytes) -> None:
-    """Keep the lines of a file, in UTF-8, for tracebacks and for checks that read its source.
+def keep_lines(path: str, source: str) -> None:
+    """Keep the lines of a file, for tracebacks and for checks that read its source.
 
-    Python would read it again, and refuse it if it is in UTF-16, or has one letter that is not in
-    UTF-8, although that may stand in a comment.
+    Python would read it again, and refuse it if it is not in UTF-8.
     """
     import linecache
 
-    lines = data.decode(errors="replace").splitlines(keepends=True)
+    lines = source.splitlines(keepends=True)
     # Without a time of its last change, this entry stays until the file is loaded again
     # Functions know the path as it was typed, and their module the absolute one
     for name in (path, os.path.abspath(path)):
-        linecache.cache[name] = (len(data), None, lines, name)
-
-
-def repair_comment_encoding(source: bytes) -> bytes:
-    """Replace the bytes that are not UTF-8 in a source file, if all are in comments.
-
-    Python compiled such a file until 3.14, so grades would otherwise depend on the version.
-    """
-    text = source.decode(errors="replace")
-    if text.encode() == source:
-        return source
-    with suppress(SyntaxError, tokenize.TokenError):  # the compiler says it better
-        tokens = tokenize.generate_tokens(io.StringIO(text).readline)
-        code = [token.string for token in tokens if token.type != tokenize.COMMENT]
-        if not any("\ufffd" in word for word in code):
-            return text.encode()
-    return source
+        linecache.cache[name] = (len(source), None, lines, name)
 
 
 # -- how a file finds its neighbours -------------------------------------------------------------
@@ -91,17 +68,9 @@ class UserModuleLoader(SourceFileLoader):
         # A function may import it long after the algorithm was loaded
         origin = UserModuleFinder.packages[package_of(fullname)].origin
         origin.check_content(os.path.abspath(path), data)
-        source = to_utf8(data)
-        if not ENCODING.match(data):
-            keep_lines(path, source)
-            source = repair_comment_encoding(source)
-        try:
-            return self.source_to_code(source, path)
-        except (SyntaxError, ValueError):
-            # It may be in another encoding, or no text at all
-            if not ENCODING.match(data):
-                decode_text(data)
-            raise
+        source = decode_text(data)
+        keep_lines(path, source)
+        return self.source_to_code(source, path)
 
 
 class UserModuleFinder:

@@ -47,8 +47,7 @@ def read_graph(name: str | Path) -> GivenGraph:
     try:
         if path.stat().st_size > MAX_FILE_BYTES:
             raise ValueError(f"it is too large, with over {MAX_FILE_BYTES // 10**6} MB; {LIMIT}")
-        # A spreadsheet on Windows saves in the code page of its language
-        return parse_graph(read_text(path, fallback="latin-1"), path.suffix)
+        return parse_graph(read_text(path), path.suffix)
     except FileNotFoundError:
         raise LoadError(f"unknown topology {str(name)!r}: no such file; give {FORMATS}") from None
     except OSError as error:

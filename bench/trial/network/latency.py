@@ -205,8 +205,7 @@ def read_file(name: str) -> Reading:
             if nodes:
                 return Reading(place_together(table.round_trip_ms, int(nodes)), "a matrix in ms")
             return complete_matrix(table.round_trip_ms, table.places, "a matrix in ms")
-        # Windows saves ping in the code page of its language
-        text = read_text(path, fallback="latin-1")
+        text = read_text(path)
         found = detect_format(text, path.suffix)
         if found in (Format.GRAPHML, Format.GML):
             raise ValueError(f"it is a graph in {found.value}; give it as --topology")

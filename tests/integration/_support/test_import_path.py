@@ -12,6 +12,7 @@ from tests.helpers.nightly import parametrize
 ROLL_CALL = ROOT / "bench" / "docs" / "programs" / "rollcall.py"
 COMMAND = Path(sys.executable).with_name("election-bench")  # as it is installed
 OURS = {"bench", "algorithms", "election_bench", "msgspec", "numpy", "pandas", "click", "rich", "jinja2", "matplotlib"}
+OURS |= {"charset_normalizer"}
 OURS |= {"pyarrow", "numexpr", "bottleneck", "IPython", "PIL", "lxml", "cffi"}  # what libraries use if it is there
 SMALL = ("-a", "token.py:RollCall", "-n", "3")
 

@@ -31,7 +31,6 @@ def files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     write_files(tmp_path, {"ring.py": RING, "typo.py": "\nclass Mine(:", "dir.py/a": "", "dir.toml/a": ""})
     Path("link.py").symlink_to("moved.py")
-    Path("latin.conf").write_bytes("\ncafé".encode("cp1252"))
 
 
 def refusal(*words: str) -> str:
@@ -64,7 +63,6 @@ def refusal(*words: str) -> str:
         ("regress -a ring --junit LONG", TOO_LONG),
         ("regress -a ring --max-messages n/(n-8)", "division by zero"),
         ("try --config gone.conf -- true", "there is no file 'gone.conf'"),
-        ("try --config latin.conf -- true", "line 2 is not in UTF-8"),
         ("try --timeout 100000s -- true", "longer than a day"),
         ("try dir.toml", "is a directory"),
         ("try ./dir.py", "is a directory"),

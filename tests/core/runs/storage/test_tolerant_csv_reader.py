@@ -9,7 +9,8 @@ import pytest
 
 from bench import api
 from bench.runs.storage.csv_values import InvalidCellError, parse_cell
-from bench.runs.storage.reader import read_kinds, read_rows
+from bench.runs.storage.reader import KINDS_TABLE, read_kinds, read_rows
+from bench.runs.storage.tolerant_csv_reader import scan_table
 from bench.runs.storage.writer import Run
 from tests.helpers.in_process import succeed
 
@@ -43,6 +44,10 @@ FORMS = {
     "tabs": lambda data: save_again(data, "\t"),
     "semicolons and decimal commas": lambda data: save_again(data, ";", decimal=","),
     "a line for Excel": lambda data: b"sep=;\n" + save_again(data, ";", decimal=","),
+    "a comma in the name of an added column": lambda data: re.sub(
+        rb"(?m)$(?<=.)", b";remark, mine", save_again(data, ";", decimal=",")
+    ),
+    "a remark in Windows-1252": lambda data: re.sub(rb"(?m)$(?<=.)", b",gepr\xfcft", data),
     "capitals in the first line": lambda data: data.partition(b"\n")[0].upper() + b"\n" + data.partition(b"\n")[2],
     "blanks after commas": lambda data: re.sub(rb",(?=[^ ])", b", ", data),
     "truth in German": lambda data: data.replace(b",True,", b",WAHR,").replace(b",False,", b",FALSCH,"),
@@ -125,6 +130,15 @@ def test_half_a_line_of_a_killed_run_is_not_a_trial(stored, tmp_path):
     path = tmp_path / "run" / "kinds.csv"
     path.write_bytes(path.read_bytes()[:-2])  # the last count lacks a digit
     assert read_kinds(tmp_path / "run") == read_kinds(stored)[:-1]
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+def test_half_a_character_of_a_killed_run_changes_no_other_line(stored, tmp_path, encoding):
+    text = (stored / "kinds.csv").read_text(encoding="utf-8").replace("Leader", "Élu")
+    (tmp_path / "kinds.csv").write_bytes(f"{text}9,É".encode(encoding)[:-1])
+    rows, problems = scan_table(tmp_path / "kinds.csv", KINDS_TABLE, whole=False)
+    assert (len(rows), problems) == (len(read_kinds(stored)), [])
+    assert "Élu" in {row.kind for row in rows}
 
 
 def test_a_run_is_also_found_by_a_file_in_it(stored):

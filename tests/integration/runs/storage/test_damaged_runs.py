@@ -38,7 +38,7 @@ DAMAGE: dict[str, tuple[str, Callable[[bytes], bytes], str]] = {
 DAMAGE["another encoding"] = (
     "trials.csv",
     lambda data: DAMAGE["a word"][1](data).replace(b"often", b"\xfcber"),
-    "line 2: it is not in UTF-8",
+    "line 2: within_model is 'über'",
 )
 PAIRS = list(product(DAMAGE, WRITING))
 SAMPLE = PAIRS[::5]

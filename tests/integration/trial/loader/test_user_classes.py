@@ -8,7 +8,6 @@ import pytest
 from algorithms.complete.bully import Bully
 from bench.api import format_option
 from bench.engines.simulate.run_trial import Simulate
-from bench.trial.loader.user_modules import repair_comment_encoding
 from bench.trial.measure_row import make_row
 from bench.trial.resolve import refresh
 from bench.trial.scenario import Scenario, find_algorithm, load_class
@@ -154,8 +153,7 @@ def test_a_handler_that_ends_python_ends_no_command(tmp_path: Path, command: str
         ("lab", b"", "lab does not end in .py; if it is a file of Python, rename it to .*lab.py"),
         ("lab.txt", b"", "lab.txt does not end in .py"),
         ("labs", None, "labs is a folder; name a file in it, such as .*labs/elect.py"),
-        ("zipped.py", b"PK\x03\x04\0", "it is an archive; unpack it first"),
-        ("old.py", b"\nname = 'Z\xfcrich'\n", "line 2 is not in UTF-8"),
+        ("zipped.py", b"PK\x03\x04\0", "cannot contain null bytes"),
     ],
 )
 def test_what_is_handed_in_instead_of_python_is_named(
@@ -172,15 +170,9 @@ def test_what_is_handed_in_instead_of_python_is_named(
         load_class(f"{name}:MyRing")
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
 def test_a_file_of_python_is_read_however_an_editor_saved_it(tmp_path: Path, encoding: str) -> None:
     path = tmp_path / f"{encoding}.py"
-    path.write_text(RING.format("better = int.__gt__").replace("\n", "\r\n"), encoding=encoding)
+    source = RING.format("better = int.__gt__") + "\nassert ord('€') == 0x20AC  # café\n"
+    path.write_text(source.replace("\n", "\r\n"), encoding=encoding)
     assert find_leader(f"{path}:MyRing") == 3
-
-
-def test_a_letter_in_another_encoding_matters_only_outside_comments() -> None:
-    comment = b"x = 1  # caf\xe9\n"
-    assert repair_comment_encoding(comment) == "x = 1  # caf\ufffd\n".encode()
-    for code in (b"x = 'caf\xe9'\n", b"caf\xe9 = 1  # caf\xe9\n", b"x = 'caf\xe9\n"):
-        assert repair_comment_encoding(code) == code
