@@ -24,7 +24,6 @@ from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import CountSample, Mean, count_messages, is_message_type
 from bench.regress.worst_cases import WORST_FOUND
 from bench.trial.loader.infer_class_name import split_name
-from bench.trial.row import NEW_RULES_SCHEMA
 
 BASELINE = Path("results/baseline.json")  # unless the user names another
 
@@ -84,6 +83,13 @@ class Baseline(msgspec.Struct):
         return set(self.labels) - set(map(algorithm_label, samples))
 
     @property
+    def expected(self) -> dict[str, Entry]:
+        """Return the cases that today's gate should still have; it replaced `totals_only`."""
+        replaced = self.totals_only
+        cases = {key: it for key, it in self.entries.items() if not isinstance(it, str | Identity)}
+        return {case: it for case, it in cases.items() if algorithm_label(case) not in replaced}
+
+    @property
     def outdated(self) -> set[str]:
         """Return the algorithms whose trials an earlier version has run, and not stored."""
         samples = {case: it for case, it in self.entries.items() if isinstance(it, CountSample)}
@@ -120,11 +126,6 @@ def identity_of(entries: Mapping[str, Entry], label: str) -> Identity:
     """Return the identity of an algorithm, which is empty if an earlier version wrote it."""
     entry = entries.get(label + IDENTITY_SUFFIX)
     return entry if isinstance(entry, Identity) else Identity(messages=())
-
-
-def has_old_rules(entries: Mapping[str, Entry], label: str) -> bool:
-    """Return whether the entries of an algorithm were measured under `Scenario.old_rules`."""
-    return identity_of(entries, label).schema < NEW_RULES_SCHEMA
 
 
 def is_table_line(key: str) -> bool:

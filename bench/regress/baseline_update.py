@@ -31,7 +31,7 @@ from bench.regress.renewal import Renewal
 from bench.regress.sampled.mean_comparison import format_fraction
 from bench.regress.sampled.samples import CountSample, sum_means
 from bench.regress.sampled.unreached_lines import list_unreached
-from bench.regress.sampled_gate import baseline_samples
+from bench.regress.stored_cases import read_cases
 from bench.trial.scenario import find_algorithm
 
 
@@ -156,7 +156,7 @@ def list_gaps(
                 left_out[reason].append(result.name.removeprefix(label).strip())
         for reason, names in left_out.items():
             yield f"{label} {'; '.join(names)}: {reason}"
-        cases = list(baseline_samples({name: label}, entries))
+        cases = list(read_cases(name, label, entries).samples)
         for lines in list_unreached(name, cases):
             yield f"{lines}, which the first trials of no case reach"
 

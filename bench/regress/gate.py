@@ -11,18 +11,14 @@ from algorithms import ALGORITHMS
 from bench._support.host.platforms import HAS_FORK
 from bench._support.host.worker_pool import map_in_order
 from bench._support.progress_clock import count_progress
-from bench.regress.added_cases import would_have_run
 from bench.regress.baseline import (
     Baseline,
     Entry,
-    Identity,
     algorithm_label,
     count_entry,
-    identity_of,
 )
 from bench.regress.case_result import CaseResult
 from bench.regress.complexity_limits import Budget, check_scaling
-from bench.regress.exact_cases import WorstFound
 from bench.regress.exact_checks import HEARTBEATS_CASE, check_cases, check_lease
 from bench.regress.judge import judge_case, withhold_praise
 from bench.regress.measurements import ExactMeasurement, GoneCase, LeftOutCase, WorstMeasurement
@@ -30,9 +26,9 @@ from bench.regress.sampled.known_failures import FAULT_FREE, FAULTY
 from bench.regress.sampled.samples import CountSample
 from bench.regress.sampled.traffic import count_shown
 from bench.regress.sampled_gate import SampledGate, SampleJob
+from bench.regress.stored_cases import StoredCases, read_cases
 from bench.regress.worst_cases import WORST_FOUND, WorstCaseJob, check_worst_cases
-from bench.trial.corrections import StoredTrial, list_corrections
-from bench.trial.scenario import Scenario, find_algorithm
+from bench.trial.scenario import Scenario
 
 
 def run_gate(
@@ -68,21 +64,17 @@ def simulate_cases(
     update: bool = False,
 ) -> Iterator[tuple[CaseResult, Scenario | None]]:
     """Yield each simulated result, with its scenario if real processes must run it too."""
-    gates = {name: SampledGate(name, label, known, update) for name, label in labels.items()}
+    baselines = [read_cases(name, label, known) for name, label in labels.items()]
+    gates = {stored.algorithm: SampledGate(stored, update) for stored in baselines}
     sampled = [job for gate in gates.values() for job in gate.jobs]
     sampled.sort(key=lambda job: job.rank)
-    worst = [
-        WorstCaseJob(name, stored_worst_cases(label, known), search=update)
-        for name, label in labels.items()
-    ]
+    worst = [WorstCaseJob(stored.algorithm, stored.worst, search=update) for stored in baselines]
     jobs = [*labels, *worst, *sampled]
     done = run_phase("simulation jobs", partial(run_job, budget=budget), jobs)
-    for name, label in labels.items():
-        yield from compare_cases(next(done), name, label, known, update)
+    for stored in baselines:
+        yield from compare_cases(next(done), stored, update)
     searched = (
-        result
-        for name, label in labels.items()
-        for result, _ in compare_cases(next(done), name, label, known, update)
+        result for stored in baselines for result, _ in compare_cases(next(done), stored, update)
     )
     for result in withhold_praise(chain(searched, judge_samples(gates, sampled, done))):
         yield result, None
@@ -129,62 +121,40 @@ def run_job(job: str | WorstCaseJob | SampleJob, budget: Budget | None = None) -
 
 def compare_cases(
     checked: Iterable[tuple[ExactMeasurement | WorstMeasurement, Scenario | None]],
-    name: str,
-    label: str,
-    known: Mapping[str, Entry],
+    stored: StoredCases,
     update: bool = False,
 ) -> Iterator[tuple[CaseResult, Scenario | None]]:
     """Judge exact and worst cases. One without a count is no case, unless it had one."""
-    scopes = chain(*identity_of(known, label).known_in.values())
+    scopes = chain(*stored.identity.known_in.values())
     has_known_failure = not {FAULT_FREE, FAULTY}.isdisjoint(scopes)
     for measured, scenario in checked:
         has_lapsed = isinstance(measured, ExactMeasurement) and measured.lapse
         # Chance decides whether a known failure is among the few seeds of a case with a fault
         if has_lapsed and has_known_failure and scenario and scenario.faults:
             continue
-        if measured.wrong and not update and not would_have_run(known, label + measured.name):
+        if measured.wrong and not update and not stored.would_have_run(measured.name):
             measured = replace(measured, is_new_check=True)
-        result = compare_case(measured, name, label, known)
+        result = compare_case(measured, stored)
         if result.violation or not has_lapsed:
             yield result, scenario
 
 
-def compare_case(
-    measured: ExactMeasurement | WorstMeasurement,
-    name: str,
-    label: str,
-    known: Mapping[str, Entry],
-) -> CaseResult:
+def compare_case(measured: ExactMeasurement | WorstMeasurement, stored: StoredCases) -> CaseResult:
     """Judge a case under the label of its algorithm; an exact one with the baseline's count."""
-    measured = replace(measured, name=label + measured.name, algorithm=name)
-    before = known.get(measured.name)
-    # An election that succeeded in the baseline still has to
-    if isinstance(measured, ExactMeasurement) and measured.is_outside_model and before is None:
-        return judge_case(LeftOutCase(name=measured.name, algorithm=name, reason=measured.wrong[0]))
-    if isinstance(measured, WorstMeasurement) or measured.varies or not isinstance(before, int):
+    name = measured.name
+    measured = replace(measured, name=stored.label + name, algorithm=stored.algorithm)
+    if isinstance(measured, WorstMeasurement):
         return judge_case(measured)
-    if needs_old_setting(name, measured.name, identity_of(known, label).schema):
-        correction = "a graph no longer gets new links around a node that is down"
-        return judge_case(replace(measured, correction=correction))
-    return judge_case(replace(measured, before=before))
-
-
-def needs_old_setting(algorithm: str, case: str, schema: int) -> bool:
-    """Return whether only an old setting repeats a baseline's count. Exact cases take none."""
-    model = find_algorithm(algorithm).model
-    has_dead_node = case.split()[-2] in ("strongest-dead", "leader-crash", "return", "detected")
-    is_rerun_on_graph = model.topology == "any" and model.failures == "none"
-    stored = StoredTrial(schema, has_dead=has_dead_node, is_on_graph=is_rerun_on_graph)
-    return any(correction.undone_by for correction in list_corrections(stored))
-
-
-def stored_worst_cases(label: str, known: Mapping[str, Entry]) -> dict[str, WorstFound]:
-    """Return the baseline's worst cases of one algorithm, by their names without the label."""
-    return {
-        case.removeprefix(label): entry
-        for case, entry in known.items()
-        if isinstance(entry, WorstFound) and algorithm_label(case) == label
-    }
+    # An election that succeeded in the baseline still has to
+    if measured.is_outside_model and name not in stored.names:
+        reason = measured.wrong[0]
+        return judge_case(
+            LeftOutCase(name=measured.name, algorithm=stored.algorithm, reason=reason)
+        )
+    if measured.varies or name not in stored.names:
+        return judge_case(measured)
+    before = stored.counts.get(name)
+    return judge_case(replace(measured, before=before, not_compared=stored.not_compared.get(name)))
 
 
 # -- cases that only the baseline has ------------------------------------------------------------
@@ -197,14 +167,12 @@ def find_missing_cases(
 ) -> list[CaseResult]:
     """Return a result for each baseline case that did not run."""
     ran = {result.name for result in results}
-    # Earlier versions had cases that this version replaced
-    old = stored.totals_only
-    names = {label: name for name, label in labels.items() if label not in old}
+    names = {label: name for name, label in labels.items()}
     # A series ends with its first case that is broken. The rest still exist
     cut_short = {(it.algorithm, name_series(it.name)) for it in results if it.wrong}
     gone = list[CaseResult]()
-    for case, entry in stored.entries.items():
-        if case in ran or isinstance(entry, str | Identity):
+    for case, entry in stored.expected.items():
+        if case in ran:
             continue
         name = names.get(algorithm_label(case))
         if name_series(case) and (name, name_series(case)) in cut_short:

@@ -116,7 +116,7 @@ def _compare_exact(measured: ExactMeasurement) -> CaseResult:
         status = Status.INVALID
     elif rise < 0:
         status = Status.BETTER
-    elif measured.correction:
+    elif measured.not_compared:
         status = Status.NOT_COMPARED
     elif count.before is not None:
         status = Status.UNCHANGED
@@ -124,7 +124,7 @@ def _compare_exact(measured: ExactMeasurement) -> CaseResult:
         status = Status.WITHIN_LIMITS if measured.varies else Status.NEW
     move = replace(_describe_rise(count, rise), increase=measured.increase)
     return CaseResult(
-        measured, status, count, move, invalid=measured.stall, not_compared=measured.correction
+        measured, status, count, move, invalid=measured.stall, not_compared=measured.not_compared
     )
 
 
@@ -292,8 +292,8 @@ def _explain_difference(
     # A remark on the messages would seem to excuse the failures
     if shown in rises or Measure.FAILED in rises:
         return None
-    if compared.case.correction:
-        return f"not compared: {compared.case.correction}"
+    if compared.case.not_compared:
+        return f"not compared: {compared.case.not_compared}"
     if shown not in compared.select(Direction.FALL):
         return "counts as unchanged" if measured.counts_heartbeats else NOISE
     if compared.setback:
@@ -306,4 +306,4 @@ def _explain_not_compared(compared: Comparison) -> str | None:
     has_risen = compared.now.storm or compared.select(Direction.RISE)
     if compared.before.failed == 1 and not has_risen:
         return NEVER_ELECTS if compared.now.failed == 1 else "the baseline has only failures"
-    return compared.case.correction
+    return compared.case.not_compared

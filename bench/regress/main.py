@@ -28,7 +28,7 @@ from bench.regress.baseline_identity import Matched, match_algorithms
 from bench.regress.baseline_update import can_update, update_baseline
 from bench.regress.case_result import CaseResult
 from bench.regress.complexity_limits import Budget, list_unchecked_classes, parse_budget
-from bench.regress.gate import find_missing_cases, run_gate, stored_worst_cases
+from bench.regress.gate import find_missing_cases, run_gate
 from bench.regress.judge import accept_failures
 from bench.regress.output import (
     FAILING,
@@ -52,6 +52,7 @@ from bench.regress.output import (
 )
 from bench.regress.renewal import Renewal, renew_entries
 from bench.regress.show_side_by_side import format_side_by_side
+from bench.regress.stored_cases import read_cases
 from bench.runs.added_algorithms import load_added
 from bench.runs.engine_registry import load_algorithms
 from bench.runs.parse_options import read_algorithms
@@ -312,9 +313,9 @@ def show_case(case: str, algorithms: str | None, path: Path) -> int:
     label = algorithm_label(case)
     names = read_names(algorithms or label)
     stored, labels, _ = match_algorithms(read_stored(path), path, names, update=False)
-    worst = stored_worst_cases(label, stored.entries)
     algorithm = next((name for name, theirs in labels.items() if theirs == label), "")
     try:
+        worst = read_cases(algorithm, label, stored.entries).worst
         lines = format_side_by_side(algorithm, case.removeprefix(label), path, worst)
     except ValueError:
         unknown = f"there is no case {case!r}; write one as the gate prints it"

@@ -38,7 +38,7 @@ class ExactMeasurement(NamedCase, frozen=True, kw_only=True):
 
     messages: float | None  # in simulation; the mean or the maximum of several trials
     before: int | None = None  # in the baseline
-    correction: str | None = None  # of the suite, which makes the baseline's count incomparable
+    not_compared: str | None = None  # why the baseline's count says nothing about today's
     wrong: list[str] = []  # deviations from the theorem, the limit or real processes
     increase: Increase | None = None  # over the theorem
     rerun: str | None = None  # the `run` command that repeats its election

@@ -15,7 +15,7 @@ from bench.regress.gate import run_phase
 from bench.regress.sampled.cases import VARIATION_NODES
 from bench.regress.sampled.mean_comparison import ROUNDING
 from bench.regress.sampled.samples import CountSample, make_sample, simulate_trials
-from bench.regress.sampled_gate import baseline_samples
+from bench.regress.stored_cases import read_cases
 from bench.trial.scenario import find_algorithm
 
 BEAM_WIDTH = 100  # partial pairings that the search keeps: all of them, for up to four types
@@ -41,7 +41,7 @@ def renamed_messages(stored: Baseline, label: str, algorithm: str) -> Pairing:
 
 def measure_traffic(stored: Baseline, label: str, algorithm: str) -> tuple[Traffic, Traffic]:
     """Return the traffic of the baseline's small cases, and today's in the same trials."""
-    samples = baseline_samples({algorithm: label}, stored.entries)
+    samples = read_cases(algorithm, label, stored.entries).samples
     small = [case for case in samples if case.n <= VARIATION_NODES]
     # A crash at a message type needs its name, and unfinished trials are slow
     cases = [it for it in small if "crash-at:" not in it.fault and not samples[it].unfinished]

@@ -103,10 +103,10 @@ def can_keep_trials(result: CaseResult, is_slower: bool) -> bool:
 def is_storable(case: SampledCase, compared: Comparison) -> bool:
     """Return whether the trials that were compared are those that a new baseline would hold."""
     sample = compared.now
-    is_current = compared.before.totals is not None
+    has_totals = compared.before.totals is not None
     is_whole = not sample.unfinished and sample.failed < 1
     has_enough = sample.trials >= count_needed_trials(case, sample)
-    return is_current and is_whole and has_enough and sample.window == case.window
+    return has_totals and is_whole and has_enough and sample.window == case.window
 
 
 def measure_again(

@@ -59,7 +59,7 @@ class Comparison(msgspec.Struct, frozen=True):
     @property
     def saves_heartbeats(self) -> bool:
         """Return whether it has fewer heartbeats. Under a fault, that is not better."""
-        if self.case.correction or self.setback:
+        if self.case.not_compared or self.setback:
             return False
         return have_heartbeats_fallen(self.case, self.before, self.now)
 
@@ -99,7 +99,7 @@ def compare_samples(
 ) -> Comparison:
     """Test one case by itself: its means by `limit` standard errors, and its trials in pairs."""
     changes = judge_means(case, before, now, limit)
-    if case.correction:
+    if case.not_compared:
         # The suite may have moved any count. But a correct algorithm still elects a leader
         failed = [it for it in changes[Measure.FAILED] if it.rise > 0 and case.is_within_model]
         return Comparison(case, before, now, {}, {Measure.FAILED: failed})

@@ -21,7 +21,7 @@ from zipfile import ZipFile
 from algorithms import ALGORITHMS
 from bench._support.git import call_git
 from bench.regress.baseline import algorithm_label, read_baseline
-from bench.regress.sampled_gate import baseline_samples
+from bench.regress.stored_cases import read_cases
 from bench.runs.code_version import list_built_in_files
 from bench.runs.past.stored_trials import TrialReader
 from bench.runs.repeated_trials import RUN_SPECIFIC_COLUMNS
@@ -40,7 +40,9 @@ VARIATIONS = ("initiators=one", "initiators=random:3", "ids=ascending", "ids=des
 def write_baseline_profile(baseline: Path, profile: Path) -> Path:
     """Write the small sampled cases of a baseline as a profile."""
     faults = defaultdict[str, list[str]](list)  # by the other options of their grid
-    for case in baseline_samples({name: name for name in ALGORITHMS}, read_baseline(baseline).entries):
+    known = read_baseline(baseline).entries
+    cases = [case for name in ALGORITHMS for case in read_cases(name, name, known).samples]
+    for case in sorted(cases, key=lambda case: case.n):
         if case.n > MAX_NODES or case.variation not in (None, *VARIATIONS):
             continue
         options: dict[str, Any] = {"algorithms": [case.algorithm], "nodes": [case.n], "detector": case.detector}

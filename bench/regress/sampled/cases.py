@@ -138,7 +138,7 @@ class SampledCase(msgspec.Struct, frozen=True):
     parameters: tuple[tuple[str, str], ...] = ()
     variation: str | None = None  # a key of `VARIATIONS`
     old_rules: bool = False  # of the `Scenario`: an older baseline is compared under its own
-    correction: str | None = None  # of the suite, since the baseline was written
+    not_compared: str | None = None  # why the baseline's counts say nothing about today's
     # Whether it repeats a case of an older baseline: with the same large ids in every trial, and
     # with sends in the order of the code
     has_fixed_ids: bool = False

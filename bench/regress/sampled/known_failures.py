@@ -25,8 +25,8 @@ class KnownFailures(NamedTuple):
     """The failures of one algorithm that its baseline records."""
 
     failures: frozenset[Failure] = frozenset()
-    # Defects that an earlier release recorded, and excused in every case
-    unscoped: frozenset[str] = frozenset()
+    unscoped: frozenset[str] = frozenset()  # defects that were excused in every case
+    unnamed: frozenset[str] = frozenset()  # names of cases with failed elections of an unknown kind
 
     def select(self, case: SampledCase) -> set[str]:
         """Return the defects that are known in a case."""

@@ -6,17 +6,24 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from bench.regress.added_cases import ADDED_CASES, would_have_run
-from bench.regress.baseline import Identity, read_baseline
+from bench.regress.added_cases import ADDED_CASES
+from bench.regress.baseline import Identity, algorithm_label, read_baseline
 from bench.regress.baseline_identity import identify
 from bench.regress.exact_cases import make_cases
 from bench.regress.sampled.grid import list_cases
+from bench.regress.stored_cases import read_cases
 from tests import ROOT
 
 STORED = ROOT / "tests/stored_runs"
 # The names that `list_cases` and `make_cases` of 0.9.0 gave, for algorithms of each kind of model
 CASES_OF_0_9 = json.loads((STORED / "gate-0.9.0/cases.json").read_text())
 WRITTEN_BY_0_9 = {"mine is": Identity((), schema=9)}
+
+
+def would_have_run(known, case):
+    label = algorithm_label(case)
+    # The answer does not depend on the algorithm's code
+    return read_cases("ring", label, known).would_have_run(case.removeprefix(label))
 
 
 @pytest.mark.parametrize("algorithm", CASES_OF_0_9)

@@ -6,10 +6,11 @@ import pytest
 
 from bench.regress.baseline import Identity
 from bench.regress.case_result import Status
-from bench.regress.gate import needs_old_setting
+from bench.regress.gate import compare_case
+from bench.regress.measurements import ExactMeasurement
 from bench.regress.output import write_gate_junit, write_gate_summary
 from bench.regress.sampled.samples import CountSample, Mean
-from bench.regress.sampled_gate import baseline_samples
+from bench.regress.stored_cases import read_cases
 from bench.trial.row import SCHEMA
 from tests.helpers.gate_results import compare_sampled_case
 
@@ -32,12 +33,12 @@ def make_sample(messages=10, failed=0.0):
 )
 def test_only_the_counts_of_a_corrected_fault_decide_nothing(schema, fault, now, status):
     known = {"bully is": Identity((), schema=schema), f"bully under {fault} n=6": make_sample()}
-    ((case, before),) = baseline_samples({"bully": "bully"}, known).items()
+    ((case, before),) = read_cases("bully", "bully", known).samples.items()
     assert compare_sampled_case("bully", case, before, now, limit=5).status == status
 
 
 def test_the_outputs_for_ci_say_what_was_not_compared(tmp_path):
-    ((case, before),) = baseline_samples({"bully": "bully"}, {"bully under reorder:0.3 n=6": make_sample()}).items()
+    ((case, before),) = read_cases("bully", "bully", {"bully under reorder:0.3 n=6": make_sample()}).samples.items()
     results = [compare_sampled_case("bully", case, before, make_sample(20), limit=5)]
     for write in (write_gate_junit, write_gate_summary):
         write(tmp_path / write.__name__, results)
@@ -48,7 +49,7 @@ def test_the_outputs_for_ci_say_what_was_not_compared(tmp_path):
 def test_nor_do_those_of_a_corrected_algorithm(schema, status):
     name = "zookeeper_fle"
     known = {f"{name} is": Identity((), schema=schema), f"{name} under none n=6": make_sample()}
-    ((case, before),) = baseline_samples({name: name}, known).items()
+    ((case, before),) = read_cases(name, name, known).samples.items()
     assert compare_sampled_case(name, case, before, make_sample(20), limit=5).status == status
 
 
@@ -56,4 +57,8 @@ def test_nor_do_those_of_a_corrected_algorithm(schema, status):
     ("schema", "case", "is_outdated"), [(0, "leader-crash", True), (0, "best", False), (6, "leader-crash", False)]
 )
 def test_an_exact_count_is_outdated_if_its_graph_had_new_links(schema, case, is_outdated):
-    assert needs_old_setting("flood_max", f"flood_max {case} n=4", schema) == is_outdated
+    known = {"flood_max is": Identity((), schema=schema), f"flood_max {case} n=4": 1}
+    measured = ExactMeasurement(name=f" {case} n=4", messages=2)
+    result = compare_case(measured, read_cases("flood_max", "flood_max", known))
+    assert result.status == (Status.NOT_COMPARED if is_outdated else Status.WORSE)
+    assert ("no longer gets new links" in str(result.not_compared)) == is_outdated

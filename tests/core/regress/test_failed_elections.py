@@ -14,6 +14,7 @@ from bench.regress.exact_checks import check_heartbeats, check_recovery
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.new_samples import OUTSIDE_MODEL, LeftOut, sample_new_case
 from bench.regress.sampled.samples import UNFINISHED, count_messages, make_sample
+from bench.regress.stored_cases import read_cases
 from tests import ROOT
 from tests.helpers import raft_edits as edits
 from tests.helpers.commands import bench
@@ -145,7 +146,7 @@ def test_an_exact_case_that_loses_its_count_is_broken(tmp_path, source, edit, ch
 
     def compare(known):
         checked = (it if type(it) is tuple else (it, None) for it in check(name))
-        return [result for result, _ in gate.compare_cases(checked, name, "mine", known)]
+        return [result for result, _ in gate.compare_cases(checked, read_cases(name, "mine", known))]
 
     (result,) = compare({"mine return n=4": 1, "mine heartbeats n=5": 1})
     assert (result.status, reason in result.wrong[0]) == ("broken", True)
@@ -160,7 +161,9 @@ def test_a_known_failure_may_take_the_exact_count_of_a_recovery(tmp_path, scope,
         "mine return n=4": 1,
         "mine is": Identity((), known_failures=("deadlock",), known_in={"deadlock": (scope,)}),
     }
-    assert [it.status for it, _ in gate.compare_cases(check_recovery(name), name, "mine", known)] == statuses
+    assert [
+        it.status for it, _ in gate.compare_cases(check_recovery(name), read_cases(name, "mine", known))
+    ] == statuses
 
 
 def test_an_endless_trial_does_not_hide_a_rise():

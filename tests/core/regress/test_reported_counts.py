@@ -25,6 +25,7 @@ from bench.regress.sampled.mean_comparison import MeanChange
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import SIZE, UNFINISHED, CountSample, make_sample
 from bench.regress.show_side_by_side import truncate
+from bench.regress.stored_cases import read_cases
 from bench.regress.worst_cases import WorstCaseJob, check_worst_case, check_worst_cases
 from tests import ROOT
 from tests.helpers.gate_results import compare_sampled_case, judge_count
@@ -114,7 +115,7 @@ def test_a_count_that_does_not_fit_its_column_is_marked():
 
 def check_worst(algorithm, stored, search):
     result = check_worst_case(WorstCaseJob(algorithm, {" worst found n=4": stored}, search), "all", 4)
-    return compare_case(result, algorithm, algorithm, {})
+    return compare_case(result, read_cases(algorithm, algorithm, {}))
 
 
 def test_a_worst_case_shows_its_count_although_that_decides_nothing():

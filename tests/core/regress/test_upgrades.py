@@ -8,7 +8,7 @@ from xml.etree import ElementTree
 import pytest
 from msgspec.structs import replace
 
-from bench.regress import added_cases, main
+from bench.regress import main, stored_cases
 from bench.regress.baseline import read_baseline, write_baseline
 from tests.helpers.gate import BASELINE, SmallGate
 
@@ -31,7 +31,7 @@ def date_baseline(**identity):
 def upgraded(make_gate, monkeypatch):
     """Return a gate with one more case than the release that wrote its baseline."""
     make_gate(OLD)(*SILENT_AMONG_SIX, update=True)
-    monkeypatch.setattr(added_cases, "ADDED_CASES", (*added_cases.ADDED_CASES, f" {ADDED}"))
+    monkeypatch.setattr(stored_cases, "ADDED_CASES", (*stored_cases.ADDED_CASES, f" {ADDED}"))
     return make_gate(OLD, ADDED)
 
 

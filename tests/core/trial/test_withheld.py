@@ -7,6 +7,7 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.oracle.checked_simulation import CheckedSimulator
 from bench.regress.exact_checks import check_case
 from bench.regress.gate import compare_case
+from bench.regress.stored_cases import read_cases
 from bench.trial.measure_row import make_row
 from bench.trial.undeclared_knowledge import list_timing_hints
 from bench.verify.conformance.fault_checks import check_lone
@@ -79,7 +80,7 @@ def test_the_gate_leaves_out_an_exact_case_unless_the_baseline_has_it(before, st
     name = f"{FILE}:Counted"
     measured = check_case(" strongest-dead n=3", make_scenario(name, 3, dead=(2,)))
     known = {} if before is None else {"label strongest-dead n=3": before}
-    assert compare_case(measured, name, "label", known).status == status
+    assert compare_case(measured, read_cases(name, "label", known)).status == status
 
 
 @pytest.mark.parametrize("check", [check_lone, check_agreement])

@@ -4,11 +4,10 @@ import re
 
 import pytest
 
-from bench.regress import gate
 from bench.regress.baseline import read_baseline
 from bench.regress.sampled.samples import UNFINISHED, simulate_trials
 from bench.regress.sampled.stored_samples import MAX_STOP_MARGIN, STOP_FACTOR, add_message_limits
-from bench.regress.sampled_gate import baseline_samples
+from bench.regress.stored_cases import read_cases
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from bench.trial.scenario import find_algorithm
 from tests import ROOT
@@ -44,7 +43,7 @@ def test_a_storm_is_stopped_at_a_multiple_of_the_baseline(tmp_path, monkeypatch,
     handled = []
     on_start = node_class.on_start
     monkeypatch.setattr(node_class, "on_start", lambda node: handled.append(1) or on_start(node))
-    stored = gate.stored_worst_cases("mine.py:LCR", read_baseline(BASELINE).entries)
+    stored = read_cases("mine.py:LCR", "mine.py:LCR", read_baseline(BASELINE).entries).worst
     results = list(check_worst_cases(WorstCaseJob("mine.py:LCR", stored, search=False)))
     assert [result.is_stopped for result in results] == [False, True, False, True]
     assert 0 < len(handled) < 3 * max(stops)
@@ -53,7 +52,7 @@ def test_a_storm_is_stopped_at_a_multiple_of_the_baseline(tmp_path, monkeypatch,
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", ["bully", "raft", "itai_rodeh", "zookeeper_fle"])
 def test_no_trial_of_the_baseline_reaches_its_limit(name):
-    samples = baseline_samples({name: name}, read_baseline(ROOT / "results/baseline.json").entries)
+    samples = read_cases(name, name, read_baseline(ROOT / "results/baseline.json").entries).samples
     for case, sample in add_message_limits(samples).items():
         trials = simulate_trials((case, range(sample.trials)))
         assert not case.max_messages or not any(UNFINISHED in counts for counts in trials), case.name

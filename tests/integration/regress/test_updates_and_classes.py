@@ -11,6 +11,7 @@ from bench.regress import gate, main, sampled_gate
 from bench.regress.baseline import BASELINE, read_baseline
 from bench.regress.complexity_limits import check_class, check_scaling, measure_series
 from bench.regress.sampled.cases import SampledCase
+from bench.regress.stored_cases import read_cases
 from tests import ROOT
 from tests.helpers.gated_algorithms import ALL_RANDOM, CALL_AGAIN, WAKE, write_flood_max, write_roll_call
 from tests.helpers.nightly import parametrize
@@ -79,7 +80,7 @@ def test_a_message_that_only_a_large_parameter_causes_fails(tmp_path: Path) -> N
     (tmp_path / "loud.py").write_text(source.replace(send, f"{send}; self.logical_clock > 50 and {send}"))
     name = f"{tmp_path}/loud.py:Lamport"
     known = read_baseline(ROOT / BASELINE).entries
-    sampled = sampled_gate.SampledGate(name, "lamport", known)
+    sampled = sampled_gate.SampledGate(read_cases(name, "lamport", known))
     jobs = [job for job in sampled.jobs if job.case.parameters]
     failed, *_ = (it for job in jobs for it in sampled.judge(job, job.run()) if it.fails)
     assert failed.name.startswith("lamport[clock=random:100]")

@@ -9,6 +9,7 @@ from bench.regress.complexity_limits import parse_budget
 from bench.regress.election_table import list_rows
 from bench.regress.gate import compare_case
 from bench.regress.judge import judge_case
+from bench.regress.stored_cases import read_cases
 from bench.regress.worst_cases import WorstCaseJob, check_worst_case, check_worst_cases
 from tests import ROOT
 
@@ -73,7 +74,7 @@ def test_a_regression_is_told_as_two_formulas(tmp_path):
     (tmp_path / "loud.py").write_text(re.sub(r"( +self.send\(NEXT, Token\(self.id\)\)\n)", r"\1\1", LCR))
     before = check(f"{tmp_path}/lcr.py:LCR")
     name = f"{tmp_path}/loud.py:LCR"
-    (row,) = list_rows(name, [compare_case(result, name, "lcr", {}) for result in check(name, before)])
+    (row,) = list_rows(name, [compare_case(result, read_cases(name, "lcr", {})) for result in check(name, before)])
     assert (row.election, row.nodes, row.before, row.now) == ("worst first election found", "11", "77", "154")
     assert (row.formula_before, row.formula_now) == ("(n² + 3n)/2", "n² + 3n")
 

@@ -6,7 +6,7 @@ import pytest
 from algorithms import ALGORITHMS
 from bench.engines.base.interface import Settings
 from bench.regress.sampled.cases import parse_case_name
-from bench.regress.sampled_gate import as_stored_trial
+from bench.regress.stored_cases import as_stored_trial
 from bench.report.compare.compare import compare_runs
 from bench.report.data.load import load_results
 from bench.runs.past.stored_trials import TrialReader

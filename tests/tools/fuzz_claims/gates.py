@@ -18,6 +18,7 @@ from bench.regress.gate import compare_case
 from bench.regress.measurements import ExactMeasurement
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.samples import CountSample, Mean
+from bench.regress.stored_cases import read_cases
 from tests.helpers.gate_results import compare_sampled_case
 from tests.tools.fuzz_claims.places import stands_for
 
@@ -125,7 +126,7 @@ def run_cases(gate: Gate, known: dict[str, Entry]) -> Iterator[CaseResult]:
         wrong = [ERROR] if case.is_wrong else []
         name = case.name.removeprefix(case.algorithm)
         measured = ExactMeasurement(name=name, messages=case.now, wrong=wrong, proven=False, when="an election")
-        yield compare_case(measured, case.algorithm, case.algorithm, known)
+        yield compare_case(measured, read_cases(case.algorithm, case.algorithm, known))
 
 
 def hear(gate: Gate, folder: Path) -> Said:

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from bench._support.host.worker_pool import map_in_order
 from bench.regress.output import describe_case
 from bench.regress.sampled_gate import SampledGate
+from bench.regress.stored_cases import read_cases
 from tests.tools.mutants.edits import LABEL, Edit, record, run_edit
 
 ALGORITHMS = ("elector", "raft", "paxos", "itai_rodeh", "randomized", "sublinear", "afek_gafni")
@@ -30,9 +31,8 @@ def gate_edit(job):
 def compare_edits(job):
     """Return the failures if one edit is the baseline of another."""
     algorithm, known, before, now = job
-    sampled = SampledGate(
-        Edit(algorithm).name, LABEL, known | {name: replace(it, storm=0) for name, it in before.items()}
-    )
+    entries = known | {name: replace(it, storm=0) for name, it in before.items()}
+    sampled = SampledGate(read_cases(Edit(algorithm).name, LABEL, entries))
     stored = [it for it in sampled.jobs if it.before]
     results = [result for it in stored for result in sampled.judge(it, now[LABEL + it.case.name])]
     return [describe_case(it) for it in (*results, *sampled.judge_rest()) if it.fails]

@@ -20,11 +20,12 @@ from algorithms import ALGORITHMS
 from bench._support.host.worker_pool import map_in_order
 from bench.errors import BadInputError
 from bench.regress import gate
-from bench.regress.baseline import algorithm_label, read_baseline
+from bench.regress.baseline import read_baseline
 from bench.regress.exact_checks import check_cases
 from bench.regress.judge import judge_case
 from bench.regress.output import describe_case
 from bench.regress.sampled_gate import SampledGate, SampleJob
+from bench.regress.stored_cases import read_cases
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
 from tests import ROOT
 
@@ -199,20 +200,18 @@ def try_plant(plant):
 
 
 def judge(plant):
-    known = {
-        it: entry for it, entry in read_baseline(BASELINE).entries.items() if algorithm_label(it) == plant.algorithm
-    }
     # In this process, because others would not have the change
     with TemporaryDirectory() as folder, planted(plant, folder) as name:
-        for result, _ in gate.compare_cases(check_cases(name), name, plant.algorithm, known):
+        stored = read_cases(name, plant.algorithm, read_baseline(BASELINE).entries)
+        for result, _ in gate.compare_cases(check_cases(name), stored):
             if result.fails:
                 return describe_case(result)
-        sampled = SampledGate(name, plant.algorithm, known)
+        sampled = SampledGate(stored)
         jobs = sorted(sampled.jobs, key=lambda job: job.rank)
         for result in gate.judge_samples({name: sampled}, jobs, map(SampleJob.run, jobs)):
             if result.fails:
                 return describe_case(result)
-        worst = WorstCaseJob(name, gate.stored_worst_cases(plant.algorithm, known), search=False)
+        worst = WorstCaseJob(name, stored.worst, search=False)
         for result in map(judge_case, check_worst_cases(worst)):
             if result.fails:
                 return describe_case(result)
