@@ -20,7 +20,6 @@ class FittedLine(NamedTuple):
 
     slope: float
     slope_error: float  # standard error
-    r_squared: float  # the fraction of the variance that the line explains
 
 
 def fit_line(xs: Sequence[float], ys: Sequence[float]) -> FittedLine:
@@ -35,7 +34,7 @@ def fit_line(xs: Sequence[float], ys: Sequence[float]) -> FittedLine:
     if spread_y:
         fits = min(1.0, together**2 / (spread_x * spread_y))
     error = sqrt((1 - fits) * spread_y / spread_x / (n - 2))
-    return FittedLine(together / spread_x, error, fits)
+    return FittedLine(together / spread_x, error)
 
 
 @cache  # each cell of a report asks, and the bisection takes 0.7 ms for 100 degrees

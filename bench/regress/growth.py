@@ -1,13 +1,11 @@
 """Estimate how an algorithm's message count grows with the number of nodes."""
 
-import math
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 import msgspec
 
 from bench._support.formula_finder import MIN_SIZES, Spread, describe_counts
-from bench._support.stats import fit_line, student_t_critical
 from bench._support.text_tables import console, make_table
 from bench.oracle.theorem_check import claims_of
 from bench.regress.case_result import CaseResult
@@ -15,20 +13,16 @@ from bench.regress.measurements import ExactMeasurement
 from bench.trial.scenario import find_algorithm
 
 Series = dict[int, CaseResult]  # by the number of live nodes
-Point = tuple[float, float]  # logarithms of a size and of its count
 MIN_FIT_NODES = 4  # smaller systems say little about growth
 ONE_DEAD = (" strongest-dead", " leader-crash")  # how the names of such series end
 
 
 class Growth(msgspec.Struct):
-    """A power-law fit: the exponent of n, its 95% interval, R², and the declared bounds."""
+    """How the counts of a series grow, beside the declared bounds."""
 
     series: str
-    exponent: float
-    interval: float
-    r_squared: float
     declared: str
-    description: str = ""  # the formula that was found, or the nearest class, if either is clear
+    description: str  # the formula that was found, or the nearest class, if either is clear
 
 
 def group_series(results: Iterable[CaseResult]) -> dict[str, Series]:
@@ -49,14 +43,12 @@ def fit_growth(results: Sequence[CaseResult]) -> list[Growth]:
     growths = []
     for name, series in group_series(result for result in results if result.count.now).items():
         cases = list(series.values())
-        points = [(math.log(case.n), math.log(case.count.now or 1)) for case in cases]
-        growth = fit_series(name, cases[0].algorithm, points)
         varies = any(
             isinstance(it.measured, ExactMeasurement) and it.measured.varies for it in cases
         )
         spreads = dict.fromkeys(series, Spread(0.0, trials=1)) if varies else None
-        growth.description = describe_counts(counts_now(series), spreads)
-        growths.append(growth)
+        declared = format_declared(name, cases[0].algorithm)
+        growths.append(Growth(name, declared, describe_counts(counts_now(series), spreads)))
     return growths
 
 
@@ -64,21 +56,13 @@ def counts_now(series: Series) -> dict[int, float]:
     return {live: case.count.now or 0 for live, case in series.items()}
 
 
-def fit_series(name: str, algorithm: str, points: Sequence[Point]) -> Growth:
-    """Fit a power law to one series."""
-    sizes, counts = zip(*points, strict=True)
-    line = fit_line(sizes, counts)
+def format_declared(name: str, algorithm: str) -> str:
+    """Return the bounds that an algorithm declares for the series of this name."""
     claims = claims_of(find_algorithm(algorithm))
     bounds = claims.one if name.endswith(" one") else claims.all
     # Best, mean and worst case often have the same formula
     texts = dict.fromkeys([bounds.best.text, bounds.mean.text, bounds.worst.text])
-    return Growth(
-        series=name,
-        exponent=line.slope,
-        interval=student_t_critical(len(points) - 2) * line.slope_error,
-        r_squared=line.r_squared,
-        declared=" / ".join(texts),
-    )
+    return " / ".join(texts)
 
 
 def show_growth(growths: Sequence[Growth]) -> None:

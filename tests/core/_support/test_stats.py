@@ -40,7 +40,7 @@ def test_a_line_and_its_interval() -> None:
     for size in range(3, 40):
         xs, ys = draw(size, 1e9), draw(size, 1e9)
         theirs = scipy.stats.linregress(xs, ys)
-        expected = (theirs.slope, theirs.stderr, theirs.rvalue**2)
+        expected = (theirs.slope, theirs.stderr)
         assert exact.fit_line(xs, ys) == pytest.approx(expected, rel=1e-7)
         assert exact.student_t_critical(size - 2) == pytest.approx(scipy.stats.t.ppf(0.975, size - 2), rel=1e-9)
 

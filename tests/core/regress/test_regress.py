@@ -236,11 +236,9 @@ def test_growth_is_that_of_the_closed_form() -> None:
         for name, it in cases
     ]
     growths = {growth.series: growth for growth in fit_growth(counts)}
-    assert growths[" worst"].exponent == pytest.approx(2)
-    assert growths[" one"].exponent == pytest.approx(1)
+    assert growths[" one"].description == "found 3n"
     assert growths[" worst"].declared == "2n²"
     assert growths[" worst"].description == growths[" leader-crash"].description == "found 2n²"
-    assert growths[" worst"].r_squared == pytest.approx(1)
 
 
 @pytest.mark.parametrize("name", ["simulate", "processes"])
