@@ -343,18 +343,13 @@ def sample_ids(model: Model, n: int, count: int, seed: int) -> Iterator[tuple[Id
         yield tuple(rng.sample(range(1, rng.choice(ends)), n))
 
 
-def computes_with_ids(
-    options: VerifyOptions, system: StateSpace, has_late_timers: bool = False
-) -> bool:
-    """Return whether nodes do more with ids than compare them.
-
-    With `has_late_timers`, delays that depend on ids do not count.
-    """
+def computes_with_ids(options: VerifyOptions, system: StateSpace) -> bool:
+    """Return whether nodes do more with ids than compare them."""
     if system.n > len(OTHER_IDS):
         return False
     for ids in list_renamed(system, (OTHER_IDS, LARGE_IDS, SIMILAR_IDS)):
         other = make_system(options, system.scenario.algorithm, ids)
-        if not Bisimulation(system, other, has_late_timers).holds:
+        if not Bisimulation(system, other).holds:
             return True
     return False
 

@@ -1,11 +1,12 @@
 """Results of `try` in which all is well, for tests that change one value."""
 
-from bench.services.probe.failover_measurements import FaultFinding, LogLine
+from bench.services.probe.failover_measurements import Evidence, FaultFinding, LogLine
 from bench.services.probe.judge_findings import (
     Limits,
 )
 
 LIMITS = Limits(30, 5, 0.2)
+NO_EVIDENCE = Evidence(connections={}, stopped=False, skipped=[])
 SOUND = FaultFinding(
     fault="cut off",
     victim=0,

@@ -192,11 +192,6 @@ class CauseCountingSimulation(CheckedSimulation):
         return defect if is_within_model(model, execution, self.scenario) else None
 
 
-def observe_trial(scenario: Scenario) -> tuple[dict[str, int], bool]:
-    """Run a trial, and return its counts and whether it terminated."""
-    return CauseCountingSimulation(scenario).observe()
-
-
 def shuffle_sends(effects: list[Effect], rng: Random) -> list[Effect]:
     """Draw the order of consecutive sends, but keep the order on each link.
 

@@ -17,7 +17,7 @@ from bench.regress.sampled.payload import PAYLOAD
 MIN_TRIALS = 20  # also if the counts of a case never vary, since an edit can make them vary
 MAX_TRIALS = 30
 STORED_DECIMALS = 4  # of a mean
-Counts = dict[str, float]  # of one trial: those of `observe_trial`, and the details below
+Counts = dict[str, float]  # of one trial: what its simulation observes, and the details below
 
 DETAIL = "#"
 # If it did not terminate: after how many messages a limit stopped it, or 0 if it raised an

@@ -56,9 +56,7 @@ class ProjectedCell(NamedTuple):
     fault: str
     measured_s: float
     modelled_s: float  # on this machine's cores
-    data_centre_s: float
-    regions_s: float
-    simulated: Mapping[Deployment, Latency] = {}  # the same and more, with intervals
+    simulated: Mapping[Deployment, Latency] = {}  # in each deployment, with intervals
     waits: bool = False  # whether the measured latency includes a timeout
 
     @property
@@ -193,8 +191,6 @@ def _match_cells(folder: Path, rows: dict[Deployment, list[Trial]]) -> list[Proj
             *cell,
             measured_s=here.median,
             modelled_s=simulated[Deployment.THIS_MACHINE].median,
-            data_centre_s=simulated[Deployment.DATA_CENTRE].median,
-            regions_s=simulated[Deployment.REGIONS].median,
             simulated=simulated,
             waits=here.waits,
         )

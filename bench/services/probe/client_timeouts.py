@@ -48,5 +48,5 @@ def have_overlapped(replicas: Replicas, began: int) -> bool:
     """Return whether turns have overlapped since `began` (ns) for longer than is tolerated."""
     now = time.monotonic_ns()
     turns = replicas.detector.list_turns()
-    overlap = measure_overlap(turns, blocked_intervals(replicas, turns, now), began, now)
+    overlap = measure_overlap(turns, blocked_intervals(replicas, turns), began, now)
     return overlap / 1e9 > replicas.tolerated_overlap + EVIDENCE_TIME

@@ -234,7 +234,7 @@ def measure_fault(
     if fault == CUT and replicas.detector.pace.has_sole_worker:
         intervals = join_jobs(intervals, victim, healed)
 
-    waits = blocked_intervals(replicas, intervals, over)
+    waits = blocked_intervals(replicas, intervals)
     split_brain = find_split_brain(replicas, intervals, waits, fired, over)
     excused = waits if excuses_waiting(replicas, split_brain) else []
     gap, final_gap = measure_gaps(intervals, waits, began, over)
@@ -506,7 +506,7 @@ def list_log_lines(
 
 
 def blocked_intervals(
-    replicas: Replicas, intervals: Sequence[LeadershipInterval], over: int
+    replicas: Replicas, intervals: Sequence[LeadershipInterval]
 ) -> list[PauseInterval]:
     """Return the intervals in which leaders were blocked before they logged stepping down.
 

@@ -159,7 +159,7 @@ def judge_leadership(finding: FaultFinding, program: Program, limits: Limits) ->
         return Judgement(wrong=f"{what}, {late}.")
     if finding.missing == Effect.STOPPED:  # the victim may rightly lead
         return safety
-    liveness = judge_liveness(finding, program, limits, what)
+    liveness = judge_liveness(finding, limits, what)
     return safety if safety.doubt and not liveness.wrong else liveness
 
 
@@ -276,7 +276,7 @@ def stays_leaderless(finding: FaultFinding, limits: Limits) -> bool:
     return finding.final_gap > limits.patience / 2 or not finding.returned
 
 
-def judge_liveness(finding: FaultFinding, program: Program, limits: Limits, what: str) -> Judgement:
+def judge_liveness(finding: FaultFinding, limits: Limits, what: str) -> Judgement:
     """Judge whether a leader emerged soon enough after the fault that `what` describes."""
     if not finding.returned:
         return Judgement(wrong=f"{what}, and never led again, even as the only running replica.")

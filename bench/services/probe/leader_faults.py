@@ -345,12 +345,10 @@ def start_backends(  # noqa: PLR0913 (what to start, for whom, and how)
     return msgspec.structs.replace(program, environment=environment, hidden=hidden)
 
 
-def measure_without_fault(
-    replicas: Replicas, until: int | None = None, since: int | None = None
-) -> FaultFinding:
-    """Measure the replicas from `since` to `until` (ns), or from the first leader to now."""
+def measure_without_fault(replicas: Replicas, until: int | None = None) -> FaultFinding:
+    """Measure the replicas from the first leader to `until` (ns), or to now."""
     leaders = sorted(replicas.poll_leaders()) or [replicas.detector.intervals[-1].position]
-    fired = mark_fault(faults.NO_FAULT, leaders[0], since or replicas.detector.intervals[0].begin)
+    fired = mark_fault(faults.NO_FAULT, leaders[0], replicas.detector.intervals[0].begin)
     return measure_fault(replicas, faults.NO_FAULT, fired, until or time.monotonic_ns())
 
 

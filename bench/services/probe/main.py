@@ -103,7 +103,6 @@ def report_disk_full(work: Work, pipe: Connection, folder: Path) -> None:
 SHOWN_COMMAND_LENGTH = 200  # characters
 EXIT_CODES = {Decision.PASS: 0, Decision.FAIL: 1, Decision.INCONCLUSIVE: 3}
 NO_SILENT_FAILOVER = "no replica took over from a paused or partitioned leader"
-NO_EVIDENCE = Evidence(connections={}, stopped=False, skipped=[])
 INTERRUPTED = "the run was interrupted"
 TYPICAL_SEARCH_FAILOVERS = 40  # how many failover times the injection points take
 SIGTERM_IGNORED_NOTE = """

@@ -136,11 +136,9 @@ class Nodes(ABC):
         """Put the faults on the links where the nodes read them."""
         self.memory.write_network(state)
 
-    def run_command(
-        self, command: NodeCommand, to: tuple[Position, ...], number: int = 0, flags: int = 0
-    ) -> None:
+    def run_command(self, command: NodeCommand, to: tuple[Position, ...]) -> None:
         """Send a command and wait for its acknowledgements."""
-        self.send_command(command, to, number=number, flags=flags)
+        self.send_command(command, to)
         self.wait(to)
 
     @property

@@ -195,7 +195,7 @@ def test_projections_idle_traffic_and_cells_that_were_left_out(tmp_path) -> None
     regions = {Deployment.REGIONS: Latency(10, 8, 12, trials=5)}
     keys = [("bully", 8, "none"), ("bully", 4, "none"), ("gone", 2, "none"), ("ring", 8, "leader-crash")]
     # The model is off by a factor of 2, which widens the intervals
-    cells = [ProjectedCell(*key, 1.0, 2.0, 0.0, 10.0, regions) for key in keys]
+    cells = [ProjectedCell(*key, 1.0, 2.0, regions) for key in keys]
     run = replace(run, projections=Projections(cells, 2, {Deployment.THIS_MACHINE: 1.0, Deployment.REGIONS: 1.0}))
     assert (projected_sizes(run), numbers(select_projected(run))) == ({"none": [4, 8]}, [0])
     assert list_clusters(run) == [Deployment.REGIONS]

@@ -13,7 +13,7 @@ from tests.helpers.projected_run import projected_run
 
 def test_a_large_error_makes_the_projections_unreliable() -> None:
     def project(*modelled: float) -> Projections:
-        return Projections([ProjectedCell("ring", 4, "none", 1, it, 0.4, 9) for it in modelled], 2, {})
+        return Projections([ProjectedCell("ring", 4, "none", 1, it) for it in modelled], 2, {})
 
     good = project(0.9, 1.05, 1.5)
     assert (good.median_error, good.worst_error) == pytest.approx((0.1, 0.5))

@@ -5,6 +5,7 @@ import pytest
 from bench import api
 from bench.report.compare.compare import compare_results
 from bench.report.table.questions import select_sweep
+from bench.runs.projection.deployments import Deployment
 from tests import ROOT
 
 
@@ -36,7 +37,9 @@ def test_each_value_of_a_sweep_is_projected(tmp_path):
     cells = {cell.algorithm: cell for cell in results.projections.cells}
     assert list(cells) == results.textbook.algorithms
     _, short, long = cells.values()
-    assert short.data_centre_s < 0.1 <= long.data_centre_s, "only one waits for 2δ"
+    assert short.simulated[Deployment.DATA_CENTRE].median < 0.1 <= long.simulated[Deployment.DATA_CENTRE].median, (
+        "only one waits for 2δ"
+    )
 
 
 def test_raft_sends_heartbeats_at_its_interval_and_keeps_its_quorum(tmp_path):

@@ -48,10 +48,10 @@ def test_a_run_projects_each_headline_cell_apart_from_its_own_rows(measured: Pat
 
     # Simulated time has lower bounds on any machine: 15 hops, and Bully's timeout of 2 δ
     ring = cells["chang_roberts", 8, "none"]
-    assert 15 * 45e-6 < ring.data_centre_s < ring.regions_s
-    assert ring.regions_s > 5 * 6.5e-3, "it crosses each border at least once"
+    assert 15 * 45e-6 < ring.simulated[Deployment.DATA_CENTRE].median < ring.simulated[Deployment.REGIONS].median
+    assert ring.simulated[Deployment.REGIONS].median > 5 * 6.5e-3, "it crosses each border at least once"
     assert cells["bully", 8, "leader-crash"].modelled_s >= 0.1
-    assert cells["bully", 8, "leader-crash"].regions_s >= 2 * 0.172
+    assert cells["bully", 8, "leader-crash"].simulated[Deployment.REGIONS].median >= 2 * 0.172
     assert cells["chang_roberts", 4, "none"].measured_s == pytest.approx(
         sum(
             row.elect_s + row.agree_s

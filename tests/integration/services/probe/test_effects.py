@@ -28,7 +28,6 @@ from bench.services.probe.fault_names import (
     REQUEST_FAULTS,
 )
 from bench.services.probe.fault_sequence import Attempt, FaultRunner, run_all_faults
-from bench.services.probe.main import NO_EVIDENCE
 from bench.services.probe.multi_step_faults import FaultNotInjectedError
 from bench.services.workload.leader_observer import Pace
 from bench.services.workload.program_replicas import Exit
@@ -37,7 +36,7 @@ from tests import ROOT
 from tests.helpers.commands import bench
 from tests.helpers.needs import need_system
 from tests.helpers.try_commands import PROGRAMS
-from tests.helpers.try_results import LIMITS, SOUND
+from tests.helpers.try_results import LIMITS, NO_EVIDENCE, SOUND
 from tests.helpers.waiting import wait_until
 
 NO_LEADER = replace(SOUND, failover=None, gap=60, final_gap=60)

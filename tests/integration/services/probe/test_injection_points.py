@@ -31,7 +31,7 @@ from bench.services.probe.injection_points import (
     parse_injection_point,
 )
 from bench.services.probe.judge_findings import Judgement
-from bench.services.probe.main import NO_EVIDENCE, ProbeReport
+from bench.services.probe.main import ProbeReport
 from bench.services.probe.options import plan_probe
 from bench.services.probe.result import make_result
 from bench.services.workload.leader_observer import LeaderDetector
@@ -40,7 +40,7 @@ from tests import ROOT
 from tests.helpers.commands import bench
 from tests.helpers.needs import need_networks, need_system
 from tests.helpers.try_commands import find_marked
-from tests.helpers.try_results import LIMITS, SOUND
+from tests.helpers.try_results import LIMITS, NO_EVIDENCE, SOUND
 
 LOST_GET = "the reply to GET never reaches the leader"
 

@@ -21,7 +21,7 @@ from bench.services.probe.judge_findings import OVERLAP_HINT, judge
 from bench.services.probe.result import make_result
 from bench.services.workload.program_replicas import Exit
 from bench.services.workload.program_spec import Program
-from tests.helpers.try_results import LIMITS, SOUND
+from tests.helpers.try_results import LIMITS, NO_EVIDENCE, SOUND
 
 PROGRAM = Program(command=["./manager"], leads="leads")
 BOTH = SplitBrain(old=0, new=1, since=3.0, until=4.77, claimed=1.77)
@@ -38,7 +38,7 @@ JUNIT_TAGS = {"PASS": [], "FAIL": ["failure"], "INCONCLUSIVE": ["failure"], None
 def make_report(found: list[FaultFinding | SkippedFault | PointResult]) -> main.ProbeReport:
     judged = [(it, judge(it, PROGRAM, LIMITS)) for it in found if isinstance(it, FaultFinding)]
     points = [it for it in found if isinstance(it, PointResult)]
-    evidence = replace(main.NO_EVIDENCE, skipped=[it for it in found if isinstance(it, SkippedFault)])
+    evidence = replace(NO_EVIDENCE, skipped=[it for it in found if isinstance(it, SkippedFault)])
     return main.ProbeReport(ProbeSettings(PROGRAM, 3, {}, LIMITS, end=0), judged, points, evidence)
 
 

@@ -53,7 +53,7 @@ def look(
     ]
     if pause:
         return measure_pause(copies, reigns, fired, OVER) / S
-    return find_split_brain(copies, reigns, blocked_intervals(copies, reigns, OVER), fired, OVER)
+    return find_split_brain(copies, reigns, blocked_intervals(copies, reigns), fired, OVER)
 
 
 @pytest.mark.parametrize(

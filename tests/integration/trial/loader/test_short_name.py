@@ -68,7 +68,9 @@ def test_a_pattern_needs_no_class(file: Path, monkeypatch: pytest.MonkeyPatch) -
 
 
 def test_the_source_of_a_file_in_latin_1_can_be_checked(file: Path) -> None:
-    file.write_bytes(b"# J\xfcrgen\nimport time\n" + ROLL_CALL.replace("\N{MINUS SIGN}", "-").encode("latin-1", "replace"))
+    file.write_bytes(
+        b"# J\xfcrgen\nimport time\n" + ROLL_CALL.replace("\N{MINUS SIGN}", "-").encode("latin-1", "replace")
+    )
     check_knowledge(f"{file}:RollCall", CheckedSimulator())
     with pytest.raises(NonconformingError, match="imports time"):
         check_imports(f"{file}:RollCall", CheckedSimulator())
