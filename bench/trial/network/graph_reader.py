@@ -13,7 +13,7 @@ import networkx as nx
 from msgspec.structs import replace
 
 from bench._support.plural import pluralize
-from bench._support.text_files import MAX_FILE_BYTES, explain_unreadable, read_text
+from bench._support.text_files import MAX_FILE_BYTES, escape_controls, explain_unreadable, read_text
 from bench.errors import LoadError
 from bench.trial.network.cell_reader import format_duration
 from bench.trial.network.edge_list_reader import parse_edge_list
@@ -103,7 +103,8 @@ def parse_graph(text: str, suffix: str) -> GivenGraph:
     try:
         graph, notes = parse_graphml(text) if found is Format.GRAPHML else (parse_gml(text), [])
     except (nx.NetworkXError, ParseError, *MALFORMED) as error:
-        reason = str(error).partition("\n")[0][:200]
+        # The parser quotes the file, which may be no text at all
+        reason = escape_controls(str(error).partition("\n")[0])[:200]
         if isinstance(error, KeyError):
             reason = f"unknown value {reason}"
         raise ValueError(f"it is not valid {found.value}: {reason}") from None

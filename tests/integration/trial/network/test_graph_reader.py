@@ -293,6 +293,7 @@ def test_the_description_says_what_was_assumed(read, text, says):
         ("", "it has no links"),
         (FORMS["GML"][:-9], "not valid GML: expected"),
         ("graph [ node 1 ]", "not valid GML"),
+        ("graph [ \x1b[2J", r"not valid GML: cannot tokenize \\x1b"),
         (FORMS["GraphML"][:-30], "not valid GraphML: .* line"),
         ('{"nodes": []}', "format is not supported"),
         ("from,Oslo,Rome\nOslo,0,30\nRome,30,0", "it is a matrix; give round trips as --latency"),
