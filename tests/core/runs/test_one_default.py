@@ -148,7 +148,8 @@ def test_it_resumes_with_pipes_but_not_with_other_flags(tmp_path):
 def test_a_resumed_run_has_no_note_on_the_default_profile(tmp_path):
     start = ("run", "-a", "bully", "-n", "3", "-f", "leader-crash", "-t", "1", "-e", "simulate", "--no-report")
     succeed(*start, "--param", "heartbeat.timeout=50ms,80ms", "-o", str(tmp_path / "run"))
-    resumed = succeed(*start, "--resume", "--param", "heartbeat.timeout=50ms,0.08s", "-o", str(tmp_path / "run"))
+    run = interrupt(tmp_path / "run", tmp_path / "interrupted")
+    resumed = succeed(*start, "--resume", "--param", "heartbeat.timeout=50ms,0.08s", "-o", str(run))
     assert "election-bench:" not in resumed.stderr
 
 
