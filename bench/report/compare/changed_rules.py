@@ -1,7 +1,8 @@
-"""Restate the conditions of an older run, so that its cells pair with those of the same command.
+"""Pair and judge the cells that the suite itself ran in another way in two runs.
 
-Before schema 6, a link delay was stored as a fault. Faults on single links had another default
-detector: see `detector_choice.py`.
+The one rule is in `find_affected`. Loading cannot decide any of this, because it takes both runs: a
+delay or a detector may have been the user's choice, and is restated only if the other run shows
+that the same command now gives another cell.
 """
 
 import re
@@ -9,8 +10,9 @@ from dataclasses import replace
 
 import pandas as pd
 
+from bench.report.data.corrected_trials import divide_trials, list_dividing
 from bench.report.data.detection import list_detectors
-from bench.report.data.grouping import map_faults, mark_measured
+from bench.report.data.grouping import CELL_COLUMNS, CellKey, find_cells, map_faults
 from bench.report.data.results import Results
 from bench.trial.detector_choice import choose_detector
 from bench.trial.faults.spec import read_fault
@@ -20,22 +22,34 @@ NAMED_DETECTOR = re.compile(r"--detector\b|\bdetector=|\bheartbeat\.(probe|direc
 RESTATED = "has_restated_detector"  # the column that `restate_detector` adds
 
 
-def has_old_rules(run: Results) -> bool:
-    settings = run.metadata.settings
-    return settings is not None and settings.old_rules
+def find_affected(before: Results, after: Results) -> set[CellKey]:
+    """Return the cells in which a difference is not blamed on the algorithm.
+
+    In one run they predate a correction that concerns them, or had another default detector.
+    """
+    cells = find_cells(_select_restated(before)) | find_cells(_select_restated(after))
+    corrections = list_dividing(before.past.predated, after.past.predated)
+    if not corrections:
+        return cells
+    first = divide_trials(before.trials, corrections, before.metadata, after.metadata)
+    second = divide_trials(after.trials, corrections, after.metadata, before.metadata)
+    ours = before.trials[CELL_COLUMNS]
+    theirs = after.trials[CELL_COLUMNS]
+    for one, other in zip(first.values(), second.values(), strict=True):
+        cells |= find_cells(ours[one.is_outdated]) & find_cells(theirs[other.is_newer])
+        cells |= find_cells(ours[one.is_newer]) & find_cells(theirs[other.is_outdated])
+    return cells
 
 
 def restate_link_delay(run: Results, other: Results) -> Results:
-    """Return an older run with the link delay as a condition, where `other` has it as one."""
-    if not has_old_rules(run) or has_old_rules(other):
+    """Return a run with the delay of its faults as a condition, where `other` has it as one."""
+    if run.past.possible_latencies.empty:
         return run
     trials = run.trials
     faults = map_faults(trials, lambda fault: fault.split_delay()[0])
-    delays = map_faults(trials, lambda fault: fault.split_delay()[1])
-    # In a simulation, only a matrix was stored as a fault, and as the latency too
-    was_option = mark_measured(trials) | (delays == trials["option_latency"])
-    is_condition = (delays != "") & delays.isin(other.trials["link_delay"])
-    is_condition &= was_option & ~trials["fault_spec"].isin(other.trials["fault_spec"])
+    delays = run.past.possible_latencies.reindex(trials.index)
+    is_condition = delays.isin(other.trials["link_delay"])
+    is_condition &= ~trials["fault_spec"].isin(other.trials["fault_spec"])
     restated = trials.assign(
         fault_spec=trials["fault_spec"].mask(is_condition, faults),
         link_delay=trials["link_delay"].mask(is_condition, delays),
@@ -71,7 +85,7 @@ def _share_default_detector(*runs: Results) -> bool:
     return len(profiles) == 1 and not any(NAMED_DETECTOR.search(it.command) for it in manifests)
 
 
-def select_restated(run: Results) -> pd.DataFrame:
+def _select_restated(run: Results) -> pd.DataFrame:
     """Return the trials that ran a detector which `restate_detector` has replaced."""
     trials = run.trials
     if RESTATED not in trials:

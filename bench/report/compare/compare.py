@@ -20,6 +20,7 @@ from typing import NamedTuple
 
 from bench._support.plural import pluralize
 from bench.errors import BadInputError
+from bench.report.compare.changed_rules import find_affected
 from bench.report.compare.comparison import (
     ComparedValue,
     Comparison,
@@ -53,13 +54,7 @@ from bench.report.compare.omissions import (
     find_unpaired,
     find_untimed,
 )
-from bench.report.compare.paired_cells import (
-    align_runs,
-    explain_no_common_cell,
-    find_affected,
-    find_cells,
-    pair_algorithms,
-)
+from bench.report.compare.paired_cells import align_runs, explain_no_common_cell, pair_algorithms
 from bench.report.compare.path_changes import explain_times
 from bench.report.compare.samples import (
     compare_measures,
@@ -70,7 +65,7 @@ from bench.report.compare.samples import (
 )
 from bench.report.compare.traffic import add_traffic, name_changed_types, withhold_praise
 from bench.report.data.frames import check_memory
-from bench.report.data.grouping import CellKey
+from bench.report.data.grouping import CellKey, find_cells
 from bench.report.data.load import load_results
 from bench.report.data.measures import LATENCY
 from bench.report.data.results import Results

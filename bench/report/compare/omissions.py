@@ -21,14 +21,13 @@ from bench.report.compare.paired_cells import (
     SWEEP_ADVICE,
     describe_election,
     explain_no_common_cell,
-    find_cells,
     list_unpaired,
 )
 from bench.report.compare.paired_trials import pair_trials
 from bench.report.compare.samples import count_needed_trials, pair_samples
 from bench.report.data.classification import BROKEN, FAILURES
 from bench.report.data.conditions import NamedConditions
-from bench.report.data.grouping import CellKey
+from bench.report.data.grouping import CellKey, find_cells
 from bench.report.data.measures import DOWNTIME, FAILOVER, IDLE_MESSAGES, MESSAGES
 from bench.report.data.results import Results
 from bench.runs.storage.rerun_commands import format_resume

@@ -17,22 +17,19 @@ from bench.errors import BadInputError
 from bench.report.compare.changed_rules import (
     restate_detector,
     restate_link_delay,
-    select_restated,
 )
 from bench.report.data.condition_columns import CONDITIONS, DEFAULTS
 from bench.report.data.condition_keys import LOOSE_CONDITIONS, key_across_runs
 from bench.report.data.conditions import NamedConditions, describe_across_runs, name_keys
-from bench.report.data.corrected_trials import are_equally_old, divide_trials
 from bench.report.data.grouping import (
-    CELL_COLUMNS,
     CellKey,
+    find_cells,
     group_trials,
     map_faults,
     name_comparable_parameters,
 )
 from bench.report.data.results import Results
 from bench.run_options import CONDITION_OPTIONS, name_flag
-from bench.runs.past.stored_trials import TrialReader
 from bench.runs.storage.rerun_commands import format_resume
 from bench.trial.execution_record import StopReason
 from bench.trial.failure_detector import Detector
@@ -171,10 +168,6 @@ def _name_cells(run: Results, keys: pd.DataFrame) -> Results:
     return replace(run, trials=trials, elections=elections)
 
 
-def find_cells(trials: pd.DataFrame) -> set[CellKey]:
-    return set(map(CellKey, *(trials[column].tolist() for column in CELL_COLUMNS)))
-
-
 def pair_cells(before: pd.DataFrame, after: pd.DataFrame) -> Iterator[CellPair]:
     """Return the trials of both runs for each cell that they share."""
     new = group_trials(after)
@@ -267,18 +260,3 @@ def overlay_runs(results: Results, older: Results) -> Results:
         parameters=names["parameters"].to_numpy(), fault=names["fault"].to_numpy()
     )
     return replace(results, before=replace(older, trials=trials, elections=results.elections))
-
-
-def find_affected(before: Results, after: Results) -> set[CellKey]:
-    """Return the cells that the suite runs or measures in another way in the two runs."""
-    cells = find_cells(select_restated(before)) | find_cells(select_restated(after))
-    if are_equally_old((before.trials, before.metadata), (after.trials, after.metadata)):
-        return cells
-    first = divide_trials(before.trials, TrialReader(before.metadata, after.metadata))
-    second = divide_trials(after.trials, TrialReader(after.metadata, before.metadata))
-    ours = before.trials[CELL_COLUMNS]
-    theirs = after.trials[CELL_COLUMNS]
-    for one, other in zip(first.values(), second.values(), strict=True):
-        cells |= find_cells(ours[one.is_outdated]) & find_cells(theirs[other.is_newer])
-        cells |= find_cells(ours[one.is_newer]) & find_cells(theirs[other.is_outdated])
-    return cells

@@ -20,7 +20,6 @@ from bench.report.compare.comparison import (
     Difference,
 )
 from bench.report.compare.evidence import ByTrial, Evidence, Finding, key_trials, weigh_evidence
-from bench.report.compare.paired_cells import find_cells
 from bench.report.compare.significance import (
     Ratio,
     count_enough_trials,
@@ -34,6 +33,7 @@ from bench.report.data.grouping import (
     CellKey,
     Values,
     depends_on_load,
+    find_cells,
     has_heartbeats,
     mark_virtual,
 )

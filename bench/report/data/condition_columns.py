@@ -1,7 +1,6 @@
 """Give the trials of a run a column for each condition, once, when it is loaded.
 
-A row stores its conditions (see `OPTION_COLUMNS`). One that is older than a column gets its value
-from the grid that its number belongs to.
+A row stores its options (see `OPTION_COLUMNS`); the other conditions follow from them.
 """
 
 from collections import Counter
@@ -11,17 +10,14 @@ import numpy as np
 import pandas as pd
 
 from bench.engines.base.interface import PageSection, Settings
-from bench.report.data.corrected_trials import name_rules
 from bench.report.data.grouping import (
-    Values,
     has_heartbeats,
-    mark_delayed,
+    locate_grids,
     mark_every_cut,
     mark_measured,
-    read_schedule,
 )
 from bench.run_options import CONDITION_OPTIONS
-from bench.runs.row_conditions import format_condition, name_initiator
+from bench.runs.row_conditions import name_initiator
 from bench.runs.storage.manifest import Manifest
 from bench.trial.ids_initiators_seed import NAMED_INITIATORS, SPREAD
 from bench.trial.network.topology import names_graph, shorten
@@ -44,17 +40,7 @@ USUAL_CONDITIONS["engine"] = ("processes", "systems")
 
 
 def add_conditions(trials: pd.DataFrame, manifest: Manifest) -> None:
-    """Fill in the options that rows lack, and add `initiated_by`, `REFINEMENTS` and `rules`."""
-    grids, places = _locate_grids(trials, manifest)
-    is_older = trials["option_ids"] == ""  # it has no column for any option
-    for name, column in OPTION_COLUMNS.items():
-        texts = np.array([format_condition(grid, name) for grid in grids], dtype=object)
-        stored = trials[column].to_numpy()
-        filled = np.where(stored == "", texts[places], stored)
-        trials[column] = pd.Series(filled, trials.index, dtype="str")
-    is_delayed = is_older & mark_delayed(trials)
-    trials["option_latency"] = trials["option_latency"].mask(is_delayed, trials["link_delay"])
-
+    """Add the columns `initiated_by` and `REFINEMENTS`."""
     initiators = trials["option_initiators"]
     is_alone = (trials["starts"] == "one") | (initiators == SPREAD)
     trials["initiated_by"] = initiators.mask(is_alone & ~initiators.isin(NAMED_INITIATORS), "one")
@@ -62,22 +48,11 @@ def add_conditions(trials: pd.DataFrame, manifest: Manifest) -> None:
     names = map(name_initiator, *(trials[column].tolist() for column in columns))
     trials["initiator"] = pd.Series(names, trials.index, dtype="str")
 
+    grids, places = locate_grids(trials, manifest)
     # On the default graph, heartbeats take its paths only if `--topology` names it
     is_routed = has_heartbeats(trials) & np.array([grid.routed for grid in grids])[places]
     is_routed &= (trials["topology"] == DEFAULTS.topology) & (trials["overlay"] == "")
     trials["routing"] = is_routed.map({True: "over the graph", False: ""})
-
-    trials["rules"] = name_rules(trials, manifest)
-
-
-def _locate_grids(trials: pd.DataFrame, manifest: Manifest) -> tuple[list[Settings], Values]:
-    """Return the grids of a run, and for each trial the index of the one that has its number."""
-    schedule = read_schedule(manifest)
-    begins = [block.numbers.start for block in schedule.blocks] or [0]
-    grids = [block.grid for block in schedule.blocks] or [schedule.settings]
-    # A run that was extended past its last trial wrapped around to the first
-    numbers = trials["trial"] % max(1, schedule.total)
-    return grids, np.searchsorted(begins, numbers, side="right") - 1
 
 
 def read_conditions(trials: pd.DataFrame) -> pd.DataFrame:

@@ -11,8 +11,8 @@ import pandas as pd
 from bench.report.data.condition_columns import USUAL_CONDITIONS, read_conditions
 from bench.report.data.grouping import has_heartbeats, mark_delayed, mark_measured
 from bench.run_options import CONDITION_OPTIONS
-from bench.runs.past.corrected_cells import name_fault
 from bench.trial.failure_detector import DIRECT, read_detector_parameters
+from bench.trial.faults.spec import name_cell_fault
 from bench.trial.parameter_units import join_parameters, normalize_parameters
 
 ONE_CELL = ("algorithm", "parameters", "n", "fault_spec")
@@ -102,7 +102,7 @@ def make_keys(trials: pd.DataFrame, options: pd.DataFrame) -> "pd.Series[Any]":
     numbers = parts.groupby([*parts], sort=False).ngroup()
     keys = []
     for text, shape, beats, *values in parts[~numbers.duplicated()].itertuples(index=False):
-        fault = name_fault(text, shape)
+        fault = name_cell_fault(text, shape)
         named = zip(options.columns, values, strict=True)
         given = tuple((name, value) for name, value in named if value)
         keys.append(ConditionKey(fault, beats, bool(shape), given))

@@ -4,7 +4,7 @@ If the grids of a run differ in a condition, column `fault` says how, as in `lea
 Nothing parses such a name: `Results.conditions` returns the record that it stands for.
 """
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from enum import IntEnum, auto
 from typing import Any
@@ -17,7 +17,6 @@ from bench.report.data.grouping import mark_both_clocks, mark_measured
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import BASELINE_FAULTS, fault_label, fault_title
 from bench.trial.network.latency import read_mean_delay
-from bench.trial.row import NEW_RULES_SCHEMA
 
 ONE_INITIATOR = "one initiator"  # in a run whose other trials have all nodes initiate
 SINGLE_INITIATORS = {  # in the order of their panels
@@ -53,7 +52,7 @@ class Conditions:
     fault: str  # as the command line accepts it
     conditions: tuple[str, ...] = ()  # in words, those that distinguish it from others in the run
     beats: bool = False  # whether heartbeats detect the fault
-    # The fault of an older run, if it also has the link delay: see `separate_link_delay`
+    # The fault of an older run, if it also has the link delay: see `Past.delayed_faults`
     delayed_fault: str = ""
     initiators: str = "all"  # or `one`, `some`, or as on the command line
     has_random_ids: bool = True
@@ -274,24 +273,13 @@ def add_clocks(trials: pd.DataFrame, named: NamedConditions) -> NamedConditions:
     return {name: replace(it, clock=clocks.get(name, "")) for name, it in named.items()}
 
 
-def separate_link_delay(trials: pd.DataFrame, named: NamedConditions) -> NamedConditions:
-    """Take the link delay of an older run out of its faults, which keep their names.
-
-    Before schema 6, real processes stored `--latency 20ms` as the fault `delay:20ms`. It is taken
-    for a condition if it is the only delay, most trials have it, and every fault ran with it.
-    """
-    is_older = trials["schema"] < NEW_RULES_SCHEMA
-    if not is_older.any():
-        return named
-    measured = trials.loc[mark_measured(trials), "fault"]
-    faults = {name: named[name].spec for name in measured.unique()}
-    delayed = {name: fault for name, fault in faults.items() if "delay" in fault.values}
-    delays = {fault.values["delay"].number for fault in delayed.values()}
-    covered = {fault.undelayed for fault in delayed.values()}
-    covers_all = all(fault.undelayed in covered for fault in faults.values())
-    if len(delays) != 1 or not covers_all or measured.isin(delayed).mean() <= 0.5:
-        return named
+def separate_link_delay(
+    trials: pd.DataFrame, named: NamedConditions, faults: Collection[str]
+) -> NamedConditions:
+    """Take the link delay out of some `faults` of real processes, which keep their names."""
     separated = dict(named)
-    for name, fault in delayed.items():
-        separated[name] = replace(named[name], fault=fault.undelayed, delayed_fault=fault.text)
+    for name in trials.loc[mark_measured(trials), "fault"].unique():
+        own = named[name]
+        if own.fault in faults:
+            separated[name] = replace(own, fault=own.spec.undelayed, delayed_fault=own.fault)
     return separated

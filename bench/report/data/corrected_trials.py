@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple, TypeAlias
 
 import numpy as np
 import pandas as pd
@@ -12,12 +12,15 @@ from bench.runs.past.corrected_cells import (
     CELL_TRIAL_COLUMNS,
     CellTrial,
     find_outdated,
-    name_fault,
     read_cell_trial,
 )
-from bench.runs.past.stored_trials import TrialReader, list_old_settings
+from bench.runs.past.stored_trials import TrialReader
 from bench.runs.storage.manifest import Manifest
 from bench.trial.corrections import CORRECTIONS, Correction, OldSetting
+from bench.trial.faults.spec import name_cell_fault
+
+# The reasons of the corrections that each trial predates. Unlike corrections, they can be pickled
+Predated: TypeAlias = "pd.Series[Any]"
 
 
 class Sides(NamedTuple):
@@ -27,31 +30,29 @@ class Sides(NamedTuple):
     is_newer: "pd.Series[bool]"  # it ran with the correction
 
 
-def are_equally_old(*runs: tuple[pd.DataFrame, Manifest]) -> bool:
-    """Return whether no correction can lie between any two trials, without reading each."""
-    schemas = set[int]()
-    settings = set[frozenset[OldSetting]]()
-    for trials, manifest in runs:
-        schemas.update(trials["schema"].unique())
-        if manifest.settings:
-            settings.update(map(list_old_settings, manifest.settings.grids))
-    return len(schemas) <= 1 and len(settings) <= 1
+def list_dividing(*runs: Predated, of_columns: bool = False) -> list[Correction]:
+    """List the corrections that only some trials predate: of whole trials, or `of_columns`.
+
+    Most runs have none, and their trials need not be read one by one.
+    """
+    ages = {age for predated in runs for age in predated.unique()}
+    found = [it for it in CORRECTIONS if bool(it.columns) == of_columns]
+    return [it for it in found if len({it.reason in age for age in ages}) > 1]
 
 
 def divide_trials(
-    trials: pd.DataFrame, reader: TrialReader, of_columns: bool = False
+    trials: pd.DataFrame, corrections: Sequence[Correction], manifest: Manifest, *others: Manifest
 ) -> dict[Correction, Sides]:
-    """Return the sides of each correction of whole trials, or of each `of_columns`."""
+    """Return the sides of each correction. `others` are as in `TrialReader`."""
     distinct = dict[CellTrial, int]()
+    reader = TrialReader(manifest, *others)
     places = [distinct.setdefault(it, len(distinct)) for it in _read_trials(trials, reader)]
 
     def spread(marks: Sequence[bool]) -> "pd.Series[bool]":
         return pd.Series(np.array(marks)[places], trials.index, dtype=bool)
 
     sides = {}
-    for correction in CORRECTIONS:
-        if bool(correction.columns) != of_columns:
-            continue
+    for correction in corrections:
         outdated = find_outdated(correction, distinct)
         sides[correction] = Sides(
             is_outdated=spread([it in outdated for it in distinct]),
@@ -68,27 +69,30 @@ def _read_trials(trials: pd.DataFrame, reader: TrialReader) -> Iterator[CellTria
         yield read_cell_trial(reader, by_column, fault, is_real)
 
 
-def clear_outdated_columns(trials: pd.DataFrame, manifest: Manifest) -> None:
+def clear_outdated_columns(trials: pd.DataFrame, predated: Predated, manifest: Manifest) -> None:
     """Empty the values that were measured in another way than in newer trials of their cell."""
-    if are_equally_old((trials, manifest)):
+    corrections = list_dividing(predated, of_columns=True)
+    if not corrections:
         return
     cells = trials.groupby(CELL_COLUMNS).ngroup()
-    for correction, sides in divide_trials(trials, TrialReader(manifest), of_columns=True).items():
+    for correction, sides in divide_trials(trials, corrections, manifest).items():
         is_pooled = sides.is_outdated & cells.isin(cells[sides.is_newer])
         for column in trials.columns.intersection(list(correction.columns)):
             trials[column] = trials[column].mask(is_pooled)
 
 
-def name_rules(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[str]":
+def name_rules(trials: pd.DataFrame, predated: Predated, manifest: Manifest) -> "pd.Series[str]":
     """Compute column `rules`, which sets outdated trials apart from newer ones of their fault."""
     unnamed = pd.Series("", trials.index, dtype="str")
-    if are_equally_old((trials, manifest)):
+    corrections = list_dividing(predated)
+    if not corrections:
         return unnamed
     # A trial is named after its earliest correction, which implies the later ones. An old setting
     # does not imply them, since a resumed run keeps it. So each has a name of its own
     names: dict[OldSetting | None, pd.Series[str]] = defaultdict(unnamed.copy)
-    faults = pd.Series(map(name_fault, trials["fault_spec"], trials["cut_shape"]), trials.index)
-    for correction, sides in reversed(divide_trials(trials, TrialReader(manifest)).items()):
+    texts = map(name_cell_fault, trials["fault_spec"], trials["cut_shape"])
+    faults = pd.Series(texts, trials.index)
+    for correction, sides in reversed(divide_trials(trials, corrections, manifest).items()):
         is_apart = sides.is_outdated & faults.isin(faults[sides.is_newer].unique())
         names[correction.undone_by].loc[is_apart] = correction.label
     joined = [" and ".join(sorted(set(it) - {""})) for it in zip(*names.values(), strict=True)]

@@ -49,6 +49,10 @@ def group_trials(trials: pd.DataFrame, keys: list[str] = CELL_COLUMNS) -> dict[A
     return dict(sorted(groups.items(), key=lambda group: group[1][0]))
 
 
+def find_cells(trials: pd.DataFrame) -> set[CellKey]:
+    return set(map(CellKey, *(trials[column].tolist() for column in CELL_COLUMNS)))
+
+
 def pick(rows: pd.DataFrame, **values: Any) -> pd.DataFrame:
     """Return the rows that have each of `values` in the column of that name."""
     wanted = [rows[column] == value for column, value in values.items()]
@@ -162,6 +166,16 @@ class ServiceVariant(Variant):
 def read_schedule(manifest: Manifest) -> Schedule:
     """Return the planned trials, or an empty schedule if the manifest does not have them."""
     return Schedule(manifest.settings or Settings(algorithms=(), nodes=()), {})
+
+
+def locate_grids(trials: pd.DataFrame, manifest: Manifest) -> tuple[list[Settings], Values]:
+    """Return the grids of a run, and for each trial the index of the one that has its number."""
+    schedule = read_schedule(manifest)
+    begins = [block.numbers.start for block in schedule.blocks] or [0]
+    grids = [block.grid for block in schedule.blocks] or [schedule.settings]
+    # A run that was extended past its last trial wrapped around to the first
+    numbers = trials["trial"] % max(1, schedule.total)
+    return grids, np.searchsorted(begins, numbers, side="right") - 1
 
 
 def has_heartbeats(trials: pd.DataFrame) -> "pd.Series[bool]":

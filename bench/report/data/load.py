@@ -33,6 +33,7 @@ from bench.report.data.grouping import (
 )
 from bench.report.data.results import Results, may_average
 from bench.report.data.swept_parameter import add_swept_values
+from bench.report.data.upgrade import upgrade
 from bench.runs.merge import join_runs
 from bench.runs.projection.projections import load_projections
 from bench.runs.storage.manifest import Manifest
@@ -77,6 +78,7 @@ def load_results(
     for column in manifest.list_property_columns():
         trials[column] = trials.get(column, np.nan)  # no trial may have elected a leader
     trials["fault_spec"] = trials["fault"]
+    past = upgrade(trials, manifest)
     _add_validity(trials)
     trials["leader_faults"] = count_logged(trials, lambda entry: entry.removes_leader)
     _add_times(trials)
@@ -90,14 +92,22 @@ def load_results(
     delay = find_link_delay(trials)
     keys = key_within_run(trials, delay)
     trials["fault"], named = name_keys(trials, keys, describe_within_run)
-    named = add_clocks(trials, separate_link_delay(trials, named))
-    clear_outdated_columns(trials, manifest)
+    named = add_clocks(trials, separate_link_delay(trials, named, past.delayed_faults))
+    # Only now is it known which trials share a cell
+    clear_outdated_columns(trials, past.predated, manifest)
     trials["finished"] = may_average(trials)
     trials["awaits_fault_end"] = _mark_awaited_faults(trials)
-    trials[["void", "away"]] = trials[["invalid_reason", "on_other_host"]]  # their old names
+    trials[["void", "away"]] = trials[["invalid_reason", "on_other_host"]]  # the manual has both
     stored = manifest.as_stored()
     results = Results(
-        folder, stored, trials, kinds, elections=named, projections=projections, run_delay=delay
+        folder,
+        stored,
+        trials,
+        kinds,
+        past,
+        elections=named,
+        projections=projections,
+        run_delay=delay,
     )
     trials["section"] = choose_sections(trials, results.is_delayed)
     return results
@@ -172,11 +182,6 @@ def _add_times(trials: pd.DataFrame) -> None:
         others += ["max_timeout_s", "quorum_window_s"]  # settings, too
         times = trials.filter(regex="_s$").columns.drop(others)
         trials.loc[trials["on_other_host"], times] = np.nan
-    # Before schema 5, a paused node counted as a leader
-    paused = mark_faults(trials, lambda fault: fault.pauses)
-    old = trials["schema"] < 5
-    wrong = paused & old & ~trials["real"]
-    trials.loc[wrong, ["leaderless_s", "overlap_s", "overlap_anywhere"]] = np.nan
 
     latency = trials["elect_s"] + trials["agree_s"]
     trials["latency_s"] = latency.where(trials["verdict"] == TrialVerdict.ELECTED)

@@ -40,13 +40,13 @@ from bench.report.data.grouping import (
 from bench.report.data.measures import Measure
 from bench.report.data.statistic import MEDIAN, Statistic
 from bench.report.data.summary_frames import make_summary, make_system_summary
+from bench.report.data.upgrade import Past
 from bench.runs.projection.projections import Projections
 from bench.runs.storage.manifest import Manifest
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import disambiguating_files
 from bench.trial.labels import is_one_shot, name_services
 from bench.trial.parameter_units import join_parameters, split_parameters
-from bench.trial.row import NEW_RULES_SCHEMA
 
 MAIN_SECTIONS = (PageSection.MAIN, PageSection.SIZES, PageSection.TABLES)
 Found = TypeVar("Found")
@@ -153,6 +153,7 @@ class Results:
     manifest: dict[str, Any]  # as plain types; `metadata` has it typed
     trials: pd.DataFrame
     kinds: pd.DataFrame  # one row per trial and message kind: trial, kind, class, count, bytes
+    past: Past = field(repr=False)  # of the whole run, also in a subset
     # An older run, shown as the baseline. A subset of this run has the same subset of it
     before: "Results | None" = None
     # The meaning of names in the columns `fault` and `algorithm`
@@ -227,13 +228,8 @@ class Results:
     @cached_property
     def has_downtime(self) -> bool:
         """Return whether the algorithms' rows have the downtime, also those of the older run."""
-        trials = self.trials
-        is_stored = trials["serves_at_end"].notna()
-        # A row of today lacks it only if it lacks the whole history, because a log overflowed
-        is_older = ~is_stored & (
-            trials["observed_s"].notna() | (trials["schema"] < NEW_RULES_SCHEMA)
-        )
-        has_it = is_stored.any() and not (is_older & ~trials["real"]).any()
+        is_lacking = self.trials.index.isin(self.past.without_downtime)
+        has_it = self.trials["serves_at_end"].notna().any() and not is_lacking.any()
         return bool(has_it) and (self.before is None or self.before.has_downtime)
 
     @cached_property

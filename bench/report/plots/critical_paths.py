@@ -41,7 +41,6 @@ MAX_SINGLE_HOPS = 12  # more in a row are one block, with their number
 MIN_SHOWN_FRACTION = 0.04  # of its path, below which an outage or the CPU time is not named
 MAX_NAMED_GROUPS = 4  # of a run of hops
 MAX_PANELS = 6
-FIRST_SCHEMA_WITH_WAITS = 10
 SAME_TIME = 0.05  # paths with the same steps are alike if their times differ by less
 
 Paths = dict[str, CriticalPath]  # by algorithm
@@ -111,7 +110,7 @@ def _plot_sections(cells: Results, sections: Sequence[Section], title: str) -> R
     paths = [path for it in sections for path in _read_paths(cells, it.conditions.name).values()]
     if any(path.lead_in for path in paths):
         figure.notes.append("Left of zero: a first timeout, which the election latency leaves out.")
-    if (cells.trials["schema"] < FIRST_SCHEMA_WITH_WAITS).any():
+    if cells.trials.index.isin(cells.past.without_waits).any():
         figure.notes.append("In this older run, a hop includes writes and the wait for its node.")
     return figure
 

@@ -5,13 +5,12 @@ then puts into another cell.
 """
 
 from collections.abc import Collection, Mapping
-from functools import cache
 from typing import Any, NamedTuple
 
 from bench.runs.past.stored_trials import READ_COLUMNS, TrialReader
 from bench.trial.corrections import Correction, StoredTrial
 from bench.trial.failure_detector import Detector
-from bench.trial.faults.spec import read_fault
+from bench.trial.faults.spec import name_cell_fault
 from bench.trial.row import Row, SystemTrial
 
 # Trials that differ in one of these never share a cell of a report
@@ -32,19 +31,13 @@ def read_cell_trial(
     """Read a trial from its `CELL_TRIAL_COLUMNS`, in which None stands for an empty value."""
     has_heartbeats = values["detector"] not in (Detector.PERFECT, "", None)
     cell = [values[column] or "" for column in CELL]
-    cell += [name_fault(fault, values["cut_shape"]), has_heartbeats]
+    cell += [name_cell_fault(fault, values["cut_shape"]), has_heartbeats]
     return CellTrial(tuple(cell), reader.read_cells(values, fault, is_real))
 
 
 def read_cell_row(reader: TrialReader, row: Row) -> CellTrial:
     values = {column: getattr(row, column, None) for column in CELL_TRIAL_COLUMNS}
     return read_cell_trial(reader, values, row.fault, isinstance(row, SystemTrial))
-
-
-@cache
-def name_fault(fault: str, cut_shape: str | None) -> str:
-    """Return the fault of a trial's cell. Under `cut:every`, each trial has links of its own."""
-    return read_fault(fault).with_cut(cut_shape) if cut_shape else fault
 
 
 def find_outdated(correction: Correction, trials: Collection[CellTrial]) -> set[CellTrial]:

@@ -280,6 +280,12 @@ def read_fault(text: str) -> FaultSpec:
         return FaultSpec(text, ())
 
 
+@cache
+def name_cell_fault(fault: str, cut_shape: str | None) -> str:
+    """Return the fault of a trial's cell. Under `cut:every`, each trial has links of its own."""
+    return read_fault(fault).with_cut(cut_shape) if cut_shape else fault
+
+
 def _drop(fault: Fault, keys: Collection[str]) -> Fault:
     kept = {key: text for key, text in fault.parameters.items() if key not in keys}
     return Fault(fault.name, kept)

@@ -109,6 +109,11 @@ def test_older_trials_pool_without_their_outdated_columns(correction, tmp_path, 
     assert load_results(old).trials[columns].count(axis=1).tolist() == [len(columns)]
 
 
+def test_each_has_its_own_reason():
+    """A loaded run names the corrections that a trial predates by their reasons."""
+    assert len({it.reason for it in CORRECTIONS}) == len(CORRECTIONS)
+
+
 def test_the_oldest_come_first():
     schemas = [it.since for it in CORRECTIONS]
     assert schemas == sorted(schemas)

@@ -1,0 +1,123 @@
+"""Bring the trials of any release into today's shape, once, when they are loaded.
+
+No other module of the report reads a schema or an old setting. The others test for a missing value,
+or read the `Past` that `upgrade` returns.
+"""
+
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from bench.report.data.corrected_trials import Predated, name_rules
+from bench.report.data.grouping import (
+    group_trials,
+    locate_grids,
+    map_faults,
+    mark_delayed,
+    mark_faults,
+    mark_measured,
+)
+from bench.runs.past.stored_trials import list_old_settings
+from bench.runs.row_conditions import format_condition
+from bench.runs.storage.manifest import Manifest
+from bench.trial.corrections import CORRECTIONS, StoredTrial
+from bench.trial.faults.spec import name_cell_fault, read_fault
+from bench.trial.row import NEW_RULES_SCHEMA, OPTION_COLUMNS
+
+PAUSE_SCHEMA = 5  # before it, a paused node counted as a leader
+WAITS_SCHEMA = 10  # since then, a log says how long a message waited
+
+
+class Past(NamedTuple):
+    """What the age of a run's trials means, beyond their columns. Trials go by their index."""
+
+    predated: Predated  # the corrections that each trial ran without
+    # The trials from before a value was recorded. One of today may lack it for another reason
+    without_downtime: "pd.Index[int]"
+    without_waits: "pd.Index[int]"  # in their event logs
+    # Before schema 6, `--latency 20ms` was stored as the fault `delay:20ms`. A user may also have
+    # asked for that fault, so the rows keep it
+    possible_latencies: "pd.Series[str]"  # of the trials whose delay may have been the option
+    delayed_faults: frozenset[str]  # those whose delay the run's own report takes for the option
+
+
+def upgrade(trials: pd.DataFrame, manifest: Manifest) -> Past:
+    """Fill or empty the columns of older trials in place, and add the column `rules`."""
+    _fill_options(trials, manifest)
+    _clear_paused_leaders(trials)
+    predated = _list_predated(trials, manifest)
+    trials["rules"] = name_rules(trials, predated, manifest)
+    return Past(
+        predated=predated,
+        without_downtime=trials.index[_mark_without_downtime(trials)],
+        without_waits=trials.index[trials["schema"] < WAITS_SCHEMA],
+        possible_latencies=_find_possible_latencies(trials, manifest),
+        delayed_faults=_find_delayed_faults(trials),
+    )
+
+
+def _fill_options(trials: pd.DataFrame, manifest: Manifest) -> None:
+    """Give a row that is older than an option's column the value of its grid."""
+    grids, places = locate_grids(trials, manifest)
+    has_no_options = trials["option_ids"] == ""
+    for name, column in OPTION_COLUMNS.items():
+        texts = np.array([format_condition(grid, name) for grid in grids], dtype=object)
+        stored = trials[column].to_numpy()
+        filled = np.where(stored == "", texts[places], stored)
+        trials[column] = pd.Series(filled, trials.index, dtype="str")
+    is_delayed = has_no_options & mark_delayed(trials)
+    trials["option_latency"] = trials["option_latency"].mask(is_delayed, trials["link_delay"])
+
+
+def _clear_paused_leaders(trials: pd.DataFrame) -> None:
+    """Empty the times in which a paused node counted as a leader."""
+    is_paused = mark_faults(trials, lambda fault: fault.pauses)
+    is_wrong = is_paused & (trials["schema"] < PAUSE_SCHEMA) & ~trials["real"]
+    trials.loc[is_wrong, ["leaderless_s", "overlap_s"]] = np.nan
+
+
+def _list_predated(trials: pd.DataFrame, manifest: Manifest) -> Predated:
+    """Return the corrections that each trial ran without, whether or not they concern it."""
+    grids, places = locate_grids(trials, manifest)
+    predated = np.empty(len(trials), dtype=object)
+    ages = trials[["schema"]].assign(place=places)
+    for (schema, place), rows in group_trials(ages, ["schema", "place"]).items():
+        age = StoredTrial(schema, old_settings=list_old_settings(grids[place]))
+        predated[rows] = frozenset(it.reason for it in CORRECTIONS if it.is_newer_than(age))
+    return pd.Series(predated, trials.index)
+
+
+def _mark_without_downtime(trials: pd.DataFrame) -> "pd.Series[bool]":
+    # A row of today lacks it only if it lacks the whole history, because a log overflowed
+    is_older = trials["observed_s"].notna() | (trials["schema"] < NEW_RULES_SCHEMA)
+    return is_older & trials["serves_at_end"].isna() & ~trials["real"]
+
+
+def _find_possible_latencies(trials: pd.DataFrame, manifest: Manifest) -> "pd.Series[str]":
+    """Return the delay in the fault of each trial for which it may have been `--latency`."""
+    if manifest.settings is None or not manifest.settings.old_rules:
+        return pd.Series(dtype="str")
+    delays = map_faults(trials, lambda fault: fault.split_delay()[1])
+    # In a simulation, only a matrix was stored as a fault, and as the latency too
+    was_option = mark_measured(trials) | (delays == trials["option_latency"])
+    return delays[was_option & (delays != "")]
+
+
+def _find_delayed_faults(trials: pd.DataFrame) -> frozenset[str]:
+    """Return the faults of real processes that include the link delay of an older run.
+
+    That is their only delay, if most trials have it and every fault ran with it.
+    """
+    if not (trials["schema"] < NEW_RULES_SCHEMA).any():
+        return frozenset()
+    measured = trials.loc[mark_measured(trials), ["fault_spec", "cut_shape"]]
+    texts = pd.Series(map(name_cell_fault, measured["fault_spec"], measured["cut_shape"]))
+    faults = [read_fault(text) for text in texts.unique()]
+    delayed = {fault.text: fault for fault in faults if "delay" in fault.values}
+    delays = {fault.values["delay"].number for fault in delayed.values()}
+    covered = {fault.undelayed for fault in delayed.values()}
+    covers_all = all(fault.undelayed in covered for fault in faults)
+    if len(delays) != 1 or not covers_all or texts.isin(delayed).mean() <= 0.5:
+        return frozenset()
+    return frozenset(delayed)
