@@ -23,7 +23,6 @@ from bench.errors import BadInputError, ElectionBenchWarning, reading
 from bench.report.data.load import load_results
 from bench.report.data.measures import Compute
 from bench.report.data.results import Results
-from bench.report.page.html_report import list_figures
 from bench.report.page.notebook_html import format_notebook_html
 from bench.report.plots.drawing.panel import Look
 from bench.report.plots.drawing.plain_figure import (
@@ -34,6 +33,7 @@ from bench.report.plots.drawing.plain_figure import (
     recolour,
 )
 from bench.report.plots.drawing.style import obeying_rc_params
+from bench.report.plots.render import list_figures
 from bench.report.table.captions import describe_shortfalls
 from bench.report.table.query import Question, make_frame, query
 from bench.runs.options.labelled_properties import find_labelled

@@ -11,10 +11,7 @@ from typing import Any
 import msgspec
 
 from bench.trace.playback import make_playback
-from bench.trace.playback_schema import Flight, Playback, PlaybackStep
 from bench.trial.events import Log
-
-__all__ = ["Flight", "Playback", "PlaybackStep", "format_player", "make_playback"]
 
 TEMPLATE_DIRECTORY = Path(__file__).parent
 

@@ -9,6 +9,7 @@ from rich.console import Console
 from bench.report.compare.compare import compare_results
 from bench.report.compare.output import format_markdown
 from bench.report.data.load import load_results
+from bench.report.data.measures import LATENCY
 from bench.report.plots.latex import caption_figure, format_figure, list_algorithm_tables
 from bench.report.plots.paper import tabulate_fault
 from bench.report.plots.render import list_figures
@@ -57,7 +58,7 @@ def comparison(folder: Path) -> str:
 def paper(folder: Path) -> str:
     results = read(folder, grid(trials=5)).textbook
     table = list_algorithm_tables(results)[0]
-    figure = format_figure("latency", caption_figure(tabulate_fault(results, "none", "latency")))
+    figure = format_figure("latency", caption_figure(tabulate_fault(results, "none", LATENCY)))
     return "\n".join([figure, table.format_float(), table.tabular])
 
 

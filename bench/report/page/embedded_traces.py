@@ -6,7 +6,6 @@ One click then plays a trace, and the report needs no other file.
 import zlib
 from base64 import b64encode
 from bisect import bisect_left
-from collections.abc import Collection
 
 import pandas as pd
 
@@ -31,18 +30,15 @@ def list_played(book: Results) -> pd.DataFrame:
     return trials[["fault", "algorithm", "n", "trial"]]
 
 
-def pack_traces(
-    results: Results, faults: Collection[str] | None = None
-) -> tuple[str, str, EmbeddedTraces]:
+def pack_traces(results: Results) -> tuple[str, str, EmbeddedTraces]:
     """Pack a player for a stored trial of each algorithm and fault that fits.
 
-    Only `faults` are packed, if they are given. The players differ only in their data. Return their
-    common prefix, their common suffix, and the part between for each one. All are compressed.
+    The players differ only in their data. Return their common prefix, their common suffix, and the
+    part between for each one. All are compressed.
     """
     players = {}
     for fault, name, n, trial in list_played(results).itertuples(index=False):
-        if faults is None or fault in faults:
-            players[fault, name, n] = format_player(read_log(results, trial))
+        players[fault, name, n] = format_player(read_log(results, trial))
     begin = _common_prefix(list(players.values()))
     rests = [player[len(begin) :] for player in players.values()]
     end = _common_suffix(rests)

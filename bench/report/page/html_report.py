@@ -32,7 +32,7 @@ from bench.report.page.page_folds import collect_folded_tables
 from bench.report.page.page_rendering import render_page
 from bench.report.page.page_views import format_run_styles, list_colours
 from bench.report.plots.placement import group_by_place
-from bench.report.plots.render import draw_in_background, list_figures
+from bench.report.plots.render import draw_in_background
 from bench.report.systems.advice import answer_service
 from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matrices
 from bench.report.systems.failover_race import BUTTONS
@@ -51,11 +51,8 @@ from bench.report.table.pattern_grids import list_pattern_grids
 from bench.report.table.patterns import format_open_headline
 from bench.report.table.warnings import list_warnings
 from bench.report.text.summary_csv import write_summary
-from bench.report.text.terminal_summary import summary_table
 from bench.trace.player import format_script_data
 from bench.trial.format_names_and_units import ENGINE_LABELS, format_ms
-
-__all__ = ["build_report", "list_figures", "summary_table"]
 
 
 def _view_traces(book: Results) -> dict[str, Any]:

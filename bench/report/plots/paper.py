@@ -102,7 +102,7 @@ def _write_figure(folder: Path, stem: str, version: AxisTable | Excerpt) -> str:
         save_figure(version.figure, path, version.box)
         return format_figure(stem, version.caption, is_wide=True)
     with mpl.rc_context(COLUMN_STYLE), collect_missing_glyphs():
-        figure = _plot_panel(version)
+        figure = plot_column(version)
         save_figure(figure, path)
     caption = caption_figure(version)
     caption.notes.append(_describe_scales(figure))
@@ -135,7 +135,7 @@ def _list_figures(book: Results, sweeps: Iterable[AxisTable]) -> Iterator[tuple[
     for fault, (stem, measure) in product(by_size.ran, (DRAWN_MEASURES | of_winners).items()):
         # Papers include the first election by this name
         name = "cold-start" if read_fault(fault).is_none else _file_stem(fault)
-        yield f"{stem}-{name}", _tabulate_measure(by_size, fault, measure)
+        yield f"{stem}-{name}", tabulate_fault(by_size, fault, measure)
 
 
 def _describe_scales(figure: Figure) -> str:
@@ -169,21 +169,13 @@ def choose_styles(names: Iterable[str]) -> dict[str, Style]:
     return styles
 
 
-def tabulate_fault(results: Results, fault: str, measure: str) -> AxisTable:
-    """Tabulate one of `DRAWN_MEASURES` under one fault, by size or else by algorithm."""
-    return _tabulate_measure(results, fault, DRAWN_MEASURES[measure])
-
-
-def _tabulate_measure(results: Results, fault: str, measure: Measure) -> AxisTable:
+def tabulate_fault(results: Results, fault: str, measure: Measure) -> AxisTable:
+    """Tabulate a measure under one fault, by size or else by algorithm."""
     return tabulate_by_size(results.select(results.trials["fault"] == fault), [measure])
 
 
-def plot_column(results: Results, fault: str, measure: str) -> Figure:
-    """Plot one of `DRAWN_MEASURES` under one fault."""
-    return _plot_panel(tabulate_fault(results, fault, measure))
-
-
-def _plot_panel(table: AxisTable) -> Figure:
+def plot_column(table: AxisTable) -> Figure:
+    """Plot the first panel of a table, as wide as a column."""
     panel = table.panels[0]
     # Inches, with the rows of the legend or of the dots
     if panel.has_lines:

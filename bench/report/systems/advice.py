@@ -64,13 +64,9 @@ def answer_service(results: Results) -> AnsweredQuestion:
     claims: list[Claim] = [_advise(chosen, source, near.loc[chosen].to_dict())]
     if len(near) > 1:
         claims.append(NotFaster(tuple(map(str, near.index.drop([chosen])))))
-    return join_claims(SERVICE_QUESTION, [*claims, *refused])
-
-
-def join_claims(question: str, claims: Sequence[Claim], command: str = "") -> AnsweredQuestion:
-    """Build an answer that joins its claims in order."""
+    claims += refused
     text = "; ".join(claim.words for claim in claims)
-    return AnsweredQuestion(question, text, command, tuple(claims))
+    return AnsweredQuestion(SERVICE_QUESTION, text, claims=tuple(claims))
 
 
 def _format_no_recommendation(refused: Sequence[NotRecommended], source: str) -> str:

@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from bench._support.escaping import escape_xml
 from bench.report.systems.failover_race import Racer
 
+FAULT = "leader-crash"
 LENGTH = 10.0  # seconds
 # Seconds of the film: the crash; until when time passes as it did; and until when it runs faster
 CRASH_AT = 0.8
@@ -70,12 +71,12 @@ class Motion:
         return name
 
 
-def format_race(racers: Sequence[Racer], hit: str = "leader-crash") -> str:
+def format_race(racers: Sequence[Racer]) -> str:
     """Return the animation, or an empty string if no system recovered."""
-    racing = _choose_racers(racers, hit)
+    racing = _choose_racers(racers)
     if not racing:
         return ""
-    slowest = racing[-1].runs[hit]
+    slowest = racing[-1].runs[FAULT]
     motion = Motion(slowest.nobody)
     longest = max(len(racer.name) for racer in racing)
     left = round(56 + LETTER_WIDTH * longest)
@@ -83,7 +84,7 @@ def format_race(racers: Sequence[Racer], hit: str = "leader-crash") -> str:
     height = TOP + ROW_HEIGHT * len(racing)
     rows = []
     for place, racer in enumerate(racing):
-        took = racer.runs[hit].nobody
+        took = racer.runs[FAULT].nobody
         row = _draw_row(motion, racer, took, left)
         y = TOP + ROW_HEIGHT * place
         rows.append(f'<g transform="translate(0 {y})">{row}</g>')
@@ -105,16 +106,16 @@ def format_race(racers: Sequence[Racer], hit: str = "leader-crash") -> str:
     )
 
 
-def _choose_racers(rows: Sequence[Racer], hit: str) -> list[Racer]:
+def _choose_racers(rows: Sequence[Racer]) -> list[Racer]:
     """Choose the systems that recovered, fastest first.
 
     Of systems with the same setting, only the first is shown.
     """
 
     def took(row: Racer) -> float:
-        return row.runs[hit].nobody
+        return row.runs[FAULT].nobody
 
-    back = [row for row in rows if hit in row.runs and took(row) >= 0]
+    back = [row for row in rows if FAULT in row.runs and took(row) >= 0]
     first = {row.decides or row.name: row for row in sorted(back, key=took, reverse=True)}
     return sorted(first.values(), key=took)
 

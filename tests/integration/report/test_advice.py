@@ -6,11 +6,12 @@ from typing import TypeVar
 import pytest
 
 from bench.report.data.results import Results
-from bench.report.page.html_report import build_report, summary_table
+from bench.report.page.html_report import build_report
 from bench.report.systems import recipe_rating as recipes
 from bench.report.systems.advice import answer_service
 from bench.report.systems.claims import Advice, Claim, NotFaster, NotRecommended
 from bench.report.systems.recipe_rating import rate_recipes
+from bench.report.text.terminal_summary import summary_table
 from bench.trial.row import SystemTrial, Trial
 from tests.helpers.fake_runs import make_trial, row_of, write_run
 from tests.helpers.fake_system_runs import HANG, recipe, results_of, systems, timed

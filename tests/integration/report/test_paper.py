@@ -8,6 +8,7 @@ from pathlib import Path
 import matplotlib as mpl
 import pytest
 from matplotlib.colors import to_rgb
+from matplotlib.figure import Figure
 from matplotlib.text import Text
 
 from algorithms import ALGORITHMS
@@ -16,7 +17,9 @@ from bench._support.escaping import LATEX, escape_latex, format_latex_comment
 from bench._support.latex_characters import UNSUPPORTED
 from bench.errors import ElectionBenchWarning
 from bench.report.data.load import load_results
-from bench.report.plots.paper import COLUMN_STYLE, choose_styles, plot_column, write_paper
+from bench.report.data.measures import LATENCY, MESSAGES, Measure
+from bench.report.data.results import Results
+from bench.report.plots.paper import COLUMN_STYLE, choose_styles, plot_column, tabulate_fault, write_paper
 from tests import ROOT
 from tests.helpers.crash_trials import crashes
 from tests.helpers.fake_runs import make_trial, write_run
@@ -28,6 +31,10 @@ PAPER = r"""\documentclass[10pt,twocolumn]{article}
 \usepackage[margin=0.75in,columnsep=0.33in]{geometry}  % columns of 3.33 inches, as ACM has them
 \usepackage{graphicx,booktabs}
 \begin{document}"""
+
+
+def plot_fault_free(results: Results, measure: Measure) -> Figure:
+    return plot_column(tabulate_fault(results.textbook, "none", measure))
 
 
 def test_a_run_becomes_figures_of_one_column_and_a_table(tmp_path: Path) -> None:
@@ -42,7 +49,7 @@ def test_a_run_becomes_figures_of_one_column_and_a_table(tmp_path: Path) -> None
     assert {"messages-cold-start.pdf", "latency-cold-start.pdf"} <= {file.name for file in folder.iterdir()}
     assert r"A\_b & " in (folder / "table-8-nodes.tex").read_text()
     with mpl.rc_context(COLUMN_STYLE):
-        texts = plot_column(results.textbook, "none", "messages").findobj(Text)
+        texts = plot_fault_free(results, MESSAGES).findobj(Text)
     assert min(text.get_fontsize() for text in texts if text.get_text()) >= 7.5
 
 
@@ -129,7 +136,7 @@ def test_a_table_keeps_the_length_of_a_split_brain(tmp_path: Path) -> None:
 
 def test_equal_series_stand_side_by_side(tmp_path: Path) -> None:
     rows = [make_trial(k, ("bully", "ring")[k % 2], n=(4, 8)[k // 2]) for k in range(4)]
-    (axis,) = plot_column(load_results(write_run(tmp_path / "run", rows)).textbook, "none", "messages").axes
+    (axis,) = plot_fault_free(load_results(write_run(tmp_path / "run", rows)), MESSAGES).axes
     bully, ring = axis.lines
     assert list(bully.get_ydata()) == list(ring.get_ydata())
     left, right = (line.get_transform().transform(line.get_xydata())[:, 0] for line in (bully, ring))
@@ -138,13 +145,13 @@ def test_equal_series_stand_side_by_side(tmp_path: Path) -> None:
 
 def test_a_legend_shows_a_name_that_begins_with_an_underscore(tmp_path: Path) -> None:
     rows = [make_trial(k, algorithm="my.py:_Mine", n=4 + k) for k in range(4)]
-    figure = plot_column(load_results(write_run(tmp_path / "run", rows)).textbook, "none", "messages")
+    figure = plot_fault_free(load_results(write_run(tmp_path / "run", rows)), MESSAGES)
     assert [text.get_text() for text in figure.legends[0].get_texts()] == ["_Mine"]
 
 
 def test_the_axis_shows_each_error_bar_to_its_end(tmp_path: Path) -> None:
     rows = [make_trial(k, elect_s=0.2 if k == 5 else 0.1, agree_s=0.0) for k in range(6)]
-    (axis,) = plot_column(load_results(write_run(tmp_path / "run", rows)).textbook, "none", "latency").axes
+    (axis,) = plot_fault_free(load_results(write_run(tmp_path / "run", rows)), LATENCY).axes
     assert axis.get_xlim()[1] >= 200
 
 

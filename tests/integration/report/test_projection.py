@@ -6,9 +6,10 @@ import pytest
 
 from bench.report.data.figure_subsets import select_projected
 from bench.report.data.load import load_results
-from bench.report.page.html_report import build_report, summary_table
+from bench.report.page.html_report import build_report
 from bench.report.plots.projected import plot_projected_latency_by_n
 from bench.report.table.cluster_projection import describe_projections, format_projected, list_projection_tables
+from bench.report.text.terminal_summary import summary_table
 from tests.helpers.fake_runs import make_trial, read
 from tests.helpers.projected_run import projected_run
 from tests.tools.fuzz_claims import rows as stored_rows

@@ -25,15 +25,17 @@ from bench.report.data.figure_subsets import select_by_size, select_failure_patt
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.report.data.theory_bounds import predict_messages
-from bench.report.page.html_report import build_report, list_figures, summary_table
+from bench.report.page.html_report import build_report
 from bench.report.plots import filters
 from bench.report.plots.drawing.layout import make_figure
 from bench.report.plots.drawing.style import COLOURS, MARKERS, algorithm_style
 from bench.report.plots.figure_spec import FigureSpec, Place
 from bench.report.plots.page import FIGURES
+from bench.report.plots.render import list_figures
 from bench.report.plots.theory import plot_bounds_by_n
 from bench.report.plots.timeline import Strip, plot_timelines
 from bench.report.table.warnings import describe_violations
+from bench.report.text.terminal_summary import summary_table
 from bench.runs.storage.reader import events_path, read_events
 from bench.trace.player import format_player
 from bench.trial.events import encode_events, make_log

@@ -11,7 +11,9 @@ from PIL import Image
 from bench.runs.storage.reader import read_events, read_rows, stored_events
 from bench.trace.diagram_layout import make_diagram_data
 from bench.trace.gif import render_gif
-from bench.trace.player import Flight, Playback, PlaybackStep, format_player, make_playback
+from bench.trace.playback import make_playback
+from bench.trace.playback_schema import Flight, Playback, PlaybackStep
+from bench.trace.player import format_player
 from bench.trial.critical_path import PartKind, find_critical_path
 from bench.trial.events import EVENT_TEMPLATES, EventKind
 from bench.trial.row import Trial

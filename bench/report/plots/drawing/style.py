@@ -181,12 +181,6 @@ def darken(colour: str) -> str:
     return to_hex((red, green, blue))
 
 
-def tint(colour: str, strength: float) -> tuple[float, float, float]:
-    """Mix `colour` with white; strength 1 leaves it unchanged."""
-    red, green, blue = (1 - strength * (1 - part) for part in to_rgb(colour))
-    return red, green, blue
-
-
 # -- figures -------------------------------------------------------------------------------------
 
 Plot = Callable[[Results], Figure]

@@ -14,7 +14,7 @@ import pytest
 
 from bench.errors import BadInputError
 from bench.report.data.load import load_results
-from bench.report.page.html_report import summary_table
+from bench.report.text.terminal_summary import summary_table
 from bench.runs.storage.reader import read_events, read_rows, stored_events
 from bench.trial.row import COLUMNS, SystemTrial, Trial
 from tests import ROOT
