@@ -11,8 +11,8 @@ from importlib.machinery import ModuleSpec, PathFinder
 from types import ModuleType
 from typing import Any
 
-# The directory that contains `bench`
-SUITE_ROOT = os.path.abspath(os.path.join(__file__, os.pardir, os.pardir, os.pardir))
+from bench._support.own_packages import SUITE_ROOT
+
 folders = set[str]()  # users' directories on `sys.path`
 # Where users' algorithms come from (`trial/loader/origin.py`); children get it with the path
 origins: dict[str, Any] = {}

@@ -14,6 +14,7 @@ from typing import Any
 
 import bench._support.import_path as standard
 from algorithms.model import Node
+from bench._support.host.python_command import python_command
 from bench.oracle.checked_simulation import (
     RUNAWAY_EVENTS,
     CheckedSimulation,
@@ -33,14 +34,6 @@ CONTAINERS = (list, dict, set)
 EVENT_METHODS = ("deliver", "fire", "on_start")
 COMPARED = ("effects", "leader", "epoch", "armed")  # what an event changes in a node
 GIVEN_BY_ENGINE = ("effects", "links")  # containers that an engine gives to a node
-# Users' directories must stay behind Python's, which they would precede in PYTHONPATH: a file
-# called `token.py` would shadow the module that Python itself needs
-FINGERPRINT = f"""
-import sys
-sys.path.insert(0, {standard.SUITE_ROOT!r})
-from bench.verify.purity import print_fingerprint
-print_fingerprint(*sys.argv[1:])
-"""
 
 
 class NodeProbe:
@@ -169,14 +162,16 @@ def fingerprint(algorithm: str) -> str:
 
 def print_fingerprint(algorithm: str, users: str, *path: str) -> None:
     """Print the fingerprint in a fresh process, with the import path of its parent."""
-    standard.set_path([standard.SUITE_ROOT, *path], users.split(os.pathsep))
+    standard.set_path(path, users.split(os.pathsep))
     print(fingerprint(algorithm))
 
 
 def fingerprint_in_subprocess(algorithm: str, hash_seed: int) -> str:
     """Return the fingerprint of an algorithm in a fresh process with this hash seed."""
     users = os.pathsep.join(standard.folders)
-    command = [sys.executable, "-P", "-c", FINGERPRINT, algorithm, users, *sys.path]
+    # Users' directories must stay behind Python's, which they would precede in PYTHONPATH: a file
+    # called `token.py` would shadow the module that Python itself needs
+    command = python_command(__name__, "print_fingerprint", algorithm, users, *sys.path)
     environment = os.environ | {"PYTHONHASHSEED": str(hash_seed)}
     fresh = subprocess.run(command, env=environment, capture_output=True, text=True)
     printed = fresh.stdout.strip() or fresh.stderr.strip() or "no output"

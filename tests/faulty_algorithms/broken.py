@@ -264,7 +264,7 @@ class Thankful(Flood):
 
 
 def is_real_process() -> bool:
-    return str(getattr(__import__("__main__"), "__file__", "")).endswith("start_launcher.py")
+    return "start_launcher" in str(__import__("sys").orig_argv)
 
 
 class Looks(Flood):

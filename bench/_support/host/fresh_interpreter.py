@@ -20,6 +20,7 @@ import bench._support.import_path as standard
 from bench._support.host.children import reset_sigchld
 from bench._support.host.limited_prints import output_of_children
 from bench._support.host.platforms import IS_LINUX
+from bench._support.host.python_command import python_command
 from bench.errors import REPEATABLE
 
 # A terminal sends these to the whole process group, but only the parent should react. Windows lacks
@@ -27,13 +28,6 @@ from bench.errors import REPEATABLE
 TERMINAL_SIGNALS = [
     getattr(signal, name) for name in ("SIGINT", "SIGHUP", "SIGQUIT") if hasattr(signal, name)
 ]
-# What the fresh interpreter runs
-BOOTSTRAP_CODE = f"""
-import sys
-sys.path.insert(0, {standard.SUITE_ROOT!r})
-from bench._support.host.fresh_interpreter import begin
-begin(int(sys.argv[1]))
-"""
 
 if sys.platform == "win32":
     from multiprocessing.connection import PipeConnection
@@ -67,7 +61,7 @@ class SpawnedProcess:
 
     def __init__(self, work: Callable[..., None], *given: Any) -> None:
         self.pipe, there = Pipe()
-        command = [sys.executable, "-P", "-c", BOOTSTRAP_CODE, str(there.fileno())]
+        command = python_command(__name__, "begin", there.fileno())
         output = output_of_children()
         with there, passing(there.fileno()) as options:
             self.process = subprocess.Popen(
@@ -104,8 +98,9 @@ class SpawnedProcess:
                 self.process.send_signal(how)
 
 
-def begin(handle: int) -> None:
+def begin(inherited: str) -> None:
     """Receive a function from the parent and call it: the entry point of the child."""
+    handle = int(inherited)
     pipe = Connection(handle)
     # Linux has `die_with_parent`, which needs no thread
     if not IS_LINUX:

@@ -2,8 +2,6 @@
 
 They are a pipe ring in C, bare forks and `multiprocessing`.
 
-    python -m bench.commands.calibrate.reference_programs fork_bare 256
-
 calls `fork_bare(256)` and prints the result in seconds.
 """
 
@@ -12,7 +10,6 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -23,6 +20,7 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 from bench._support.exec_errors import explain_command_error
+from bench._support.host.python_command import python_command
 
 # The cost of a fork grows with the parent's memory, so this process must match the launcher
 from bench.engines.processes.control import launcher  # noqa: F401
@@ -51,7 +49,7 @@ def measure_command(*command: str | Path) -> list[float]:
 
 def measure_python(function: str, *numbers: int) -> list[float]:
     """Call a function of this module in a fresh interpreter as small as the launcher."""
-    return measure_command(sys.executable, "-m", __name__, function, *map(str, numbers))
+    return measure_command(*python_command(__name__, "print_measured", function, *numbers))
 
 
 def compile_c(source: Path, folder: Path) -> Path:
@@ -172,5 +170,6 @@ def circulate_bytes(n: int, rounds: int) -> float:
         return time_rounds(go_round, rounds) / n
 
 
-if __name__ == "__main__":
-    print(globals()[sys.argv[1]](*map(int, sys.argv[2:])))
+def print_measured(function: str, *numbers: str) -> None:
+    """Print what a function of this module returns: the entry point of the fresh interpreter."""
+    print(globals()[function](*map(int, numbers)))

@@ -2,6 +2,7 @@
 
 import logging
 import os
+import pickle
 import platform
 import tempfile
 import time
@@ -16,6 +17,7 @@ from typing import Any, TypeVar
 
 from bench._support.host.background_thread import repeating
 from bench._support.host.worker_pool import make_batches
+from bench._support.own_packages import SUITE_ROOT
 from bench._support.shell_commands import format_argument, format_install_command
 from bench.errors import (
     BadInputError,
@@ -50,7 +52,7 @@ own_files: dict[str, str] = {}  # the user's own algorithms that this worker has
 @cache
 def hash_source() -> str:
     """Return the checksum of the source that this process runs."""
-    root = Path(__file__).parents[3]
+    root = Path(SUITE_ROOT)
     files: list[Path] = []
     for part in ("algorithms", "bench"):
         files += (root / part).rglob("*.py")
@@ -68,7 +70,7 @@ def run_in_worker(
     files: Mapping[str, str],
     work: Callable[[Task], TaskResult],
     tasks: Sequence[Task],
-    sent: Iterable[Origin] = (),
+    sent: Iterable[Origin],
 ) -> list[TaskResult]:
     """Run `work` on the tasks, if this worker has the same source as the client."""
     if source != hash_source():
@@ -124,6 +126,17 @@ def install_files(files: Mapping[str, str]) -> None:
 
 
 # -- in the command --------------------------------------------------------------------------------
+
+
+def pack(function: Callable[..., TaskResult], *arguments: Any) -> Callable[[], TaskResult]:
+    """Wrap a call so that a worker imports `election_bench` before it unpickles any of it.
+
+    A function is pickled by the name of its module, and a fresh worker cannot import `bench`. Nor
+    can the scheduler, which unpickles each task, too. So the wrapper is a built-in function.
+    """
+    code = "__import__('election_bench') and loads(call)()"
+    call = pickle.dumps(partial(function, *arguments))
+    return partial(eval, code, {"loads": pickle.loads, "call": call})
 
 
 class Cluster:
@@ -190,7 +203,7 @@ class Cluster:
 
     def check_versions(self) -> None:
         """Raise BadInputError unless all workers run the same source as this command."""
-        for worker, source in self.client.run(hash_source, on_error="return").items():
+        for worker, source in self.client.run(pack(hash_source), on_error="return").items():
             if source == hash_source():
                 continue
             if isinstance(source, OSError):
@@ -301,8 +314,8 @@ class Cluster:
         self, work: Callable[[Task], TaskResult], tasks: Sequence[Task], **options: Any
     ) -> Any:
         """Submit a batch of tasks, and return its future."""
-        do = partial(run_in_worker, hash_source(), self.files, work, sent=self.origins)
-        return self.client.submit(do, tasks, pure=False, **options)
+        batch = pack(run_in_worker, hash_source(), self.files, work, tasks, self.origins)
+        return self.client.submit(batch, pure=False, **options)
 
     def run(
         self,

@@ -5,52 +5,39 @@ and `benchmark_election` with their results, the model in which algorithms are w
 base for its variants, the base classes of adapters for real systems, and the errors. All modules
 below this package or `bench` are internal.
 
-This package loads `bench` and `algorithms` from the installation, even if the working directory has
-modules of those names. Your own `algorithms` keeps working; import your own `bench` first.
+An installation has `bench` and `algorithms` below this package, and importing it makes them
+importable by those names. Another `algorithms` keeps working; import your own `bench` first.
 """
 
-import random
+import os
 import sys
-from importlib import import_module
 from importlib.machinery import PathFinder
 from importlib.util import module_from_spec
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
-
-HERE = Path(__file__).resolve()
-# The directory of `bench`: beside this package in an installation, two above it in a checkout
-HOMES = (HERE.parents[1], HERE.parents[3])
-HOME = next(home for home in HOMES if (home / "bench" / "_support" / "own_packages.py").exists())
 
 
 def load_bench() -> None:
     """Load `bench`, unless it is loaded. Modules that imported another `bench` keep theirs."""
-    file = HOME / "bench" / "__init__.py"
-    if not file.exists() or b"election_bench" not in file.read_bytes():
-        overwritten = f"another distribution has overwritten {file.parent}"
-        raise ImportError(f"{overwritten}; install election-bench in an environment of its own")
-    there = getattr(sys.modules.get("bench"), "__file__", None)
-    if there is not None and Path(there).resolve() == file.resolve():
+    here = os.path.dirname(os.path.abspath(__file__))
+    # An installation has it below this package, and a checkout has this package in `bench/package`
+    checkout = os.path.abspath(os.path.join(here, os.pardir, os.pardir, os.pardir))
+    spec = PathFinder.find_spec("bench", [here]) or PathFinder.find_spec("bench", [checkout])
+    assert spec is not None
+    assert spec.origin is not None
+    assert spec.loader is not None
+    loaded = getattr(sys.modules.get("bench"), "__file__", None)
+    if loaded is not None and os.path.realpath(loaded) == os.path.realpath(spec.origin):
         return
     for other in list(sys.modules):
         if other.partition(".")[0] == "bench":
             del sys.modules[other]
-    spec = PathFinder.find_spec("bench", [str(HOME)])
-    assert spec is not None
-    assert spec.loader is not None
     sys.modules["bench"] = module_from_spec(spec)
     spec.loader.exec_module(sys.modules["bench"])
 
 
 load_bench()
 
-from bench._support.own_packages import using_our_algorithms  # noqa: E402
-
-with using_our_algorithms():
-    from algorithms import model
-    from algorithms.model import *  # noqa: F403
-    from algorithms.quorum.raft import Raft
-
+from bench._support.own_packages import import_ours  # noqa: E402
 from bench.errors import (  # noqa: E402
     AlgorithmError,
     BadInputError,
@@ -62,6 +49,8 @@ from bench.errors import (  # noqa: E402
 )
 
 if TYPE_CHECKING:
+    from algorithms.model import *
+    from algorithms.quorum.raft import Raft
     from bench.api import benchmark_election, draw, figures, plot, read, run, table, try_service
     from bench.report.data.results import Results
     from bench.services.model import Adapter, ClockedRecipe, Recipe, Server, System
@@ -69,12 +58,14 @@ if TYPE_CHECKING:
 
 BadInput = BadInputError  # the manual shows both names
 
-# Loaded on first use, since node processes import this package, too
+# The modules of the names that are loaded on first use, so that commands and nodes start fast. All
+# other names of `__all__` are those of `algorithms.model`
 LAZY = {
     **dict.fromkeys(
         ("benchmark_election", "draw", "figures", "plot", "read", "run", "table", "try_service"),
         "bench.api",
     ),
+    "Raft": "algorithms.quorum.raft",
     "Results": "bench.report.data.results",
     **dict.fromkeys(("Tried", "TriedFault"), "bench.services.probe.result"),
     **dict.fromkeys(
@@ -82,44 +73,80 @@ LAZY = {
     ),
 }
 
+# In full, because type checkers read only a literal list
 __all__ = [
+    "NEXT",
+    "PREVIOUS",
     "Adapter",
     "AlgorithmError",
+    "Announcement",
+    "Arrangement",
     "BadInput",
     "BadInputError",
+    "Bounds",
+    "Claims",
     "ClockedRecipe",
     "ElectionBenchError",
     "ElectionBenchWarning",
+    "Formula",
     "HarnessError",
+    "Id",
+    "Message",
+    "Model",
+    "NamedVariant",
+    "Node",
+    "Periodic",
+    "Port",
+    "Position",
+    "Pulse",
     "Raft",
     "Recipe",
+    "Replica",
     "Results",
     "Server",
     "System",
     "Tried",
     "TriedFault",
     "UnrepeatableWarning",
+    "Words",
     "__version__",
+    "ascending",
     "benchmark_election",
+    "choice",
+    "count",
+    "deepen",
     "draw",
+    "everyone",
+    "fibonacci",
     "figures",
+    "harmonic",
+    "hops_to_higher",
+    "number",
+    "parameter",
+    "peaks",
+    "per_node",
     "plot",
     "read",
+    "replace",
     "run",
+    "sides",
+    "switch",
     "table",
     "try_service",
 ]
-__all__ += model.__all__
 
 
 def __getattr__(name: str) -> Any:
-    if name not in LAZY:
+    if name not in __all__:
         raise AttributeError(f"module 'election_bench' has no attribute {name!r}")
+    import random  # not before a command has moved the working directory to the end of the path
+
     # Importing rich draws from the user's global RNG
     state = random.getstate()
-    module = import_module(LAZY[name])
+    module = import_ours(LAZY.get(name, "algorithms.model"), fromlist=[name])
     random.setstate(state)
-    return getattr(module, name)
+    globals()[name] = getattr(module, name)
+    return globals()[name]
 
 
 def __dir__() -> list[str]:

@@ -1,5 +1,8 @@
-"""`python -m election_bench` is `election-bench`, in any folder."""
+"""The command `election-bench`, which `python -m election_bench` also runs."""
 
 from bench.__main__ import main
 
-main()
+__all__ = ["main"]
+
+if __name__ == "__main__":
+    main()

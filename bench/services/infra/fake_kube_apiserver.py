@@ -1,11 +1,9 @@
 """Serve a stand-in for the Kubernetes API server that supports only Leases.
 
 Like the real one, it stores them in etcd and uses optimistic concurrency on the resource version.
-Run it with `python -m bench.services.infra.fake_kube_apiserver HOST PORT PORT-OF-ETCD`.
 """
 
 import json
-import sys
 from base64 import b64decode, b64encode
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -65,6 +63,7 @@ class LeaseHandler(BaseHTTPRequestHandler):
         """Suppress request logging."""
 
 
-if __name__ == "__main__":
-    LeaseHandler.etcd = f"{sys.argv[1]}:{sys.argv[3]}"
-    ThreadingHTTPServer((sys.argv[1], int(sys.argv[2])), LeaseHandler).serve_forever()
+def serve(host: str, port: str, etcd_port: str) -> None:
+    """Serve the API on `port`, with the etcd of the same host as its store."""
+    LeaseHandler.etcd = f"{host}:{etcd_port}"
+    ThreadingHTTPServer((host, int(port)), LeaseHandler).serve_forever()

@@ -12,7 +12,7 @@ from typing import NoReturn
 
 from bench._support.host.children import await_child, start_child
 from bench._support.host.fork import is_fork_safe
-from bench._support.import_path import SUITE_ROOT
+from bench._support.own_packages import SUITE_ROOT
 from bench._support.text_files import MAX_NESTING
 from bench.errors import ElectionBenchError
 from bench.trial.external import START_TIMEOUT
@@ -72,6 +72,7 @@ def spawn_reaper(path: str, *descriptors: int) -> int:
     there = range(first, first + len(descriptors))
     moves = [(os.POSIX_SPAWN_DUP2, *pair) for pair in zip(descriptors, there, strict=True)]
     its_input, its_output, lifeline, report = there
+    # It needs only `bench` and the standard library, so -S can save the time of `site`
     code = (
         f"import sys; sys.path.insert(0, {SUITE_ROOT!r}); "
         "from bench.trial.external.reaper import supervise_program; "

@@ -8,7 +8,7 @@ import os
 from pathlib import Path
 
 from algorithms import ALGORITHMS
-from bench._support.import_path import SUITE_ROOT
+from bench._support.own_packages import IS_CHECKOUT, SUITE_ROOT
 
 PREFIX = "algorithms."
 SUITE_DIRECTORY = Path(SUITE_ROOT, "algorithms")
@@ -17,13 +17,11 @@ SUITE_MODULES = frozenset(
 )
 # The suite's tests set it, so that they pass whatever a user has added
 DIRECTORY_VARIABLE = "ELECTION_BENCH_TEST_ALGORITHMS"
-# A wheel has this package at its top level
-NOT_IN_WHEEL = Path(SUITE_ROOT, "bench", "package", "election_bench")
 
 
 def get_added_directory() -> Path | None:
     """Return the directory to which users add algorithms, or None in an installed wheel."""
-    if not NOT_IN_WHEEL.exists():
+    if not IS_CHECKOUT:
         return None
     return Path(os.environ.get(DIRECTORY_VARIABLE) or SUITE_DIRECTORY)
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from algorithms import ALGORITHMS
-from bench._support.import_path import SUITE_ROOT
+from bench._support.own_packages import SUITE_ROOT
 from bench.trial.loader.equivalent_code import canonical_checksum
 from bench.trial.loader.origin import find_origin, hash_content, origins, read_content
 

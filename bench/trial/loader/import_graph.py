@@ -12,6 +12,7 @@ from importlib.machinery import all_suffixes
 from pathlib import Path
 from typing import NamedTuple
 
+from bench._support.own_packages import means_ours
 from bench._support.text_files import to_utf8
 from bench.trial.loader.user_code import is_users_file
 
@@ -171,7 +172,8 @@ class ImportGraph:
 
     def follow_absolute(self, words: list[str]) -> Iterator[Path]:
         own = [it.parent for it in self.file.parents if self.is_own_package(it, words)]
-        on_path = filter(is_users_folder, find_on_path(words[0]))
+        is_ours = means_ours(".".join(words[:-1]), words[-1:])
+        on_path = () if is_ours else filter(is_users_folder, find_on_path(words[0]))
         for folder in (*own, *self.folders, *on_path):
             if not provides(folder, words):
                 continue

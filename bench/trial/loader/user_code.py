@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from functools import cache
 from types import CodeType
 
-from bench._support.import_path import SUITE_ROOT
+from bench._support.own_packages import SUITE_ROOT
 from bench.trial.loader.added_files import is_added_file
 
 

@@ -20,6 +20,7 @@ from types import CodeType, ModuleType
 from typing import Any, NoReturn
 
 from bench._support.import_path import add_folder
+from bench._support.own_packages import import_ours
 from bench._support.text_files import decode_text, to_utf8
 from bench.trial.loader.import_graph import INIT, ImportGraph, provides
 from bench.trial.loader.origin import Origin, make_origin
@@ -229,7 +230,7 @@ def make_import(package: UserPackage) -> Callable[..., Any]:
         wanted = fromlist or ()
         first = package_of(name)
         if level or not package.provides(name, tuple(wanted)):
-            found = builtins.__import__(name, globals, locals, wanted, level)
+            found = import_ours(name, globals, locals, wanted, level)
             return make_importlib(package) if found is importlib else found
         found = builtins.__import__(f"{package.name}.{name}", globals, locals, wanted)
         # `from a.b import c` needs a.b, but `import a.b` needs a

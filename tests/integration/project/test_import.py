@@ -5,9 +5,11 @@ import subprocess
 import sys
 from pathlib import Path
 
+import election_bench
 import pytest
 
-from bench._support import own_packages as finder
+from algorithms import model
+from bench.trial.loader.checksums import hash_sources
 from tests import ROOT
 from tests.helpers.nightly import parametrize
 
@@ -16,13 +18,15 @@ import bench, election_bench as eb
 what = dict(algorithms="bully,rollcall.py:RollCall", nodes=4, faults="none", trials=2, delta="1s")
 print(bench.speed, *eb.run(**what, engine="{engine}", out="out").trials["verdict"])
 """
+BULLY = (ROOT / "algorithms" / "complete" / "bully.py").read_text()
 ROLLCALL = (ROOT / "bench" / "docs" / "programs" / "rollcall.py").read_text()
 
 
 def run_python(code: str, folder: Path) -> list[str]:
     """Run a script in a folder that is the first on its path, and return the lines that it prints."""
     (folder / "script.py").write_text(code)
-    path = {"PYTHONPATH": f"{ROOT / 'bench' / 'package'}"}
+    folders = filter(None, [str(ROOT / "bench" / "package"), os.environ.get("PYTHONPATH")])
+    path = {"PYTHONPATH": os.pathsep.join(folders)}
     done = subprocess.run(
         [sys.executable, "script.py"], cwd=folder, env=os.environ | path, capture_output=True, text=True, check=False
     )
@@ -66,12 +70,58 @@ print(graph.mine, model.mine, sorting.mine, *verdicts, "empty slice" in str(warn
     assert run_python(code, crowded) == ["True True True elected elected False"]
 
 
-def test_an_overwritten_package_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    (tmp_path / "algorithms").mkdir()
-    (tmp_path / "algorithms" / "__init__.py").write_text("sort = sorted\n")
-    monkeypatch.setattr(finder, "ROOT", str(tmp_path))
-    with pytest.raises(ImportError, match=r"another distribution has overwritten .*/algorithms; install"):
-        finder.Finder.find_spec("algorithms")
+@pytest.fixture
+def library(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Put another `algorithms`, which shares some names of modules with ours, on the path of all interpreters."""
+    package = tmp_path / "library" / "algorithms"
+    for name in ("__init__", "model", "effects", "node", "graph/__init__", "complete/__init__", "complete/bully"):
+        (package / name).parent.mkdir(parents=True, exist_ok=True)
+        (package / f"{name}.py").write_text("mine = True\n")
+    (package / "sorting.py").write_text("from algorithms.model import mine\n")
+    monkeypatch.setenv("PYTHONPATH", str(package.parent))
+
+
+@pytest.mark.usefixtures("library")
+def test_a_copy_of_a_built_in_algorithm_gets_our_model_and_the_rest_of_the_other_package(tmp_path: Path) -> None:
+    (tmp_path / "mine.py").write_text(f"{BULLY}\nfrom algorithms.sorting import mine\n")
+    code = """
+import election_bench as eb
+print(*eb.run(algorithms="mine.py", nodes=3, faults="none", trials=1, delta="1s", initiators="all").trials["verdict"])
+"""
+    assert run_python(code, tmp_path) == ["elected"]
+
+
+@pytest.mark.usefixtures("library")
+def test_the_other_package_changes_no_checksum_and_hides_no_class(tmp_path: Path) -> None:
+    code = """
+import election_bench as eb, inspect, pickle
+from bench.trial.loader.checksums import hash_sources
+print(hash_sources("bully"), hash_sources("flood_max"), sep="\\n")
+print(pickle.loads(pickle.dumps(eb.Message)) is eb.Message, inspect.getfile(eb.Node))
+"""
+    expected = [str(hash_sources("bully")), str(hash_sources("flood_max")), f"True {ROOT / 'algorithms' / 'node.py'}"]
+    assert run_python(code, tmp_path) == expected
+
+
+def test_other_imports_are_left_alone(crowded: Path) -> None:
+    code = """
+import builtins, sys
+before = builtins.__import__, list(sys.path)
+import election_bench, algorithms, colorsys, rollcall
+print(before == (builtins.__import__, sys.path))
+for module in (algorithms, colorsys, rollcall):
+    print(type(module.__loader__).__name__, module.__builtins__ is vars(builtins))
+"""
+    assert run_python(code, crowded) == ["True", *["SourceFileLoader True"] * 3]
+
+
+def test_the_import_loads_no_algorithm_and_no_library(tmp_path: Path) -> None:
+    code = "import election_bench, sys\nprint({'algorithms', 'msgspec', 'pandas'} & sys.modules.keys())"
+    assert run_python(code, tmp_path) == ["set()"]
+
+
+def test_all_of_the_model_is_public() -> None:
+    assert set(model.__all__) - set(election_bench.__all__) == set()
 
 
 def test_each_module_is_loaded_once_whatever_its_name(tmp_path: Path) -> None:

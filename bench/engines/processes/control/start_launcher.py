@@ -1,4 +1,4 @@
-"""Start a launcher, and be the script that it runs.
+"""Start a launcher.
 
 The launcher is a fresh interpreter, so that no node inherits the libraries of the command line.
 """
@@ -6,11 +6,10 @@ The launcher is a fresh interpreter, so that no node inherits the libraries of t
 import gc
 import os
 import signal
-import sys
 from socket import socketpair
 
-# The root of this suite, which the launcher needs before it can import `bench._support.import_path`
-SUITE = os.path.abspath(os.path.join(__file__, *[os.pardir] * 5))
+from bench._support.host.python_command import python_command
+from bench._support.import_path import add_working_directory
 
 
 def launch(
@@ -20,7 +19,7 @@ def launch(
 
     The `options` are those of `os.posix_spawn`.
     """
-    # The launcher itself runs this file before it can find `bench`
+    # The launcher imports this file, too, and needs none of these
     from bench._support.host.children import start_child
     from bench._support.host.limited_prints import output_of_children
     from bench.errors import REPEATABLE
@@ -30,7 +29,7 @@ def launch(
     with theirs:
         theirs.set_inheritable(True)
         pid = start_child(
-            [sys.executable, "-P", __file__, str(theirs.fileno()), str(os.getpid()), module],
+            python_command(__name__, "begin", theirs.fileno(), os.getpid(), module),
             os.environ | REPEATABLE,
             file_actions=[
                 (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),
@@ -43,11 +42,8 @@ def launch(
     return ours.detach(), pid
 
 
-if __name__ == "__main__":
-    if SUITE not in sys.path:
-        sys.path.insert(0, SUITE)
-    from bench._support.import_path import add_working_directory
-
+def begin(_descriptor: str, _parent: str, module: str) -> None:
+    """Run the `main` of `module`, which reads the other arguments: the entry point of the child."""
     add_working_directory()
     gc.disable()  # imports create no garbage, and looking for it took a tenth of the start
-    __import__(sys.argv[3], fromlist=["main"]).main()
+    __import__(module, fromlist=["main"]).main()

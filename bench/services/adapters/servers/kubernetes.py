@@ -5,13 +5,13 @@ only Leases. The version in each row says which one it was.
 """
 
 import ssl
-import sys
 from contextlib import closing
 from copy import copy
 from http.client import HTTPSConnection
 from shlex import join
 from shutil import copyfile, which
 
+from bench._support.host.python_command import python_command
 from bench.services import STAND_IN
 from bench.services.adapters.servers.etcd import Etcd
 from bench.services.model import Server, System, View, ask, first_line
@@ -60,7 +60,7 @@ class Kubernetes(System):
         member = copy(server)
         member.ports = server.ports[1:]
         member.peers = [member]
-        api = [sys.executable, "-m", API, server.host, *map(str, server.ports[:2])]
+        api = python_command(API, "serve", server.host, *server.ports[:2])
         if has_real_server():
             api = self.real_command(server)
         return ["sh", "-c", f"{join(Etcd({}).command(member))} 2>etcd.log & exec {join(api)}"]

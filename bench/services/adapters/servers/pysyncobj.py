@@ -3,10 +3,10 @@ Raft.
 """
 
 import signal
-import sys
 from typing import ClassVar
 
 from algorithms.parameter import seconds
+from bench._support.host.python_command import python_command
 from bench.services.model import Server, System, View
 
 LEADER_STATE = 2
@@ -33,7 +33,7 @@ class Pysyncobj(System):
         listen = f"{host}:{server.ports[0]}"
         others = [it for it in server.peers if it is not server]
         addresses = [f"{it.host}:{it.ports[0]}" for it in (server, *others)]
-        return [sys.executable, "-m", __name__, listen, str(self.ttl), *addresses]
+        return python_command(__name__, "run_server", listen, self.ttl, *addresses)
 
     def view(self, server: Server) -> View:
         from pysyncobj.utility import TcpUtility
@@ -56,7 +56,3 @@ def run_server(listen: str, ttl: str, me: str, *others: str) -> None:
 
     SyncObj(me, others, SyncObjConf(bindAddress=listen), [ReplLockManager(float(ttl), me)])
     signal.pause()
-
-
-if __name__ == "__main__":
-    run_server(*sys.argv[1:])

@@ -114,7 +114,7 @@ def test_what_a_cluster_cannot_do_is_refused_in_one_line(machines: Machines, tmp
     (other / "bench" / "_support" / "host" / "info.py").write_text(
         "# changed\n" + (ROOT / "bench" / "_support" / "host" / "info.py").read_text()
     )
-    machines.add_worker("old", source=other)
+    machines.add_worker("old", source=other / "bench" / "package")
     assert "has another version; install the same version there" in refuse()
     assert "etcd runs on this machine alone" in refuse("run", "-a", "etcd", "-n", "3", "-f", "none")
 
@@ -168,10 +168,11 @@ def test_the_printed_command_starts_workers_with_our_hash_seed_and_no_open_port(
     (command,) = re.findall(r"every interface\): (.*)", said)
     command += " --host 127.0.0.1"
     wrong.kill()
-    # The files of a wheel, which moves one package to the top
+    # The files of a wheel, which has the other packages below `election_bench`
     site = tmp_path / "site"
+    package = shutil.copytree(ROOT / "bench" / "package" / "election_bench", site / "election_bench")
     for part in ("algorithms", "bench"):
-        shutil.copytree(ROOT / part, site / part, ignore=shutil.ignore_patterns("__pycache__", "package"))
+        shutil.copytree(ROOT / part, package / part, ignore=shutil.ignore_patterns("__pycache__", "package"))
     path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
     environment = os.environ | {"PATH": path, "PYTHONPATH": str(site)}
     nannies = subprocess.Popen(
@@ -197,7 +198,7 @@ from algorithms.ring.chang_roberts import ChangRoberts
 class Noting(ChangRoberts):
     def on_start(self):
         with open({path!r}, "a") as file:
-            if sys.argv[0].endswith("start_launcher.py"):  # and not where a trial is simulated again
+            if "start_launcher" in str(sys.orig_argv):  # and not where a trial is simulated again
                 print(os.uname().nodename, os.getppid(), time.monotonic_ns(), file=file)
         super().on_start()
 """  # the parent of a node is the launcher, and each group of trials has its own
