@@ -81,7 +81,7 @@ help: # list these targets
 setup-all: setup $(BIN)/patroni $(BIN)/playwright .venv/installed-docs # also the clients of real systems, the browser driver and the site generator
 
 package: .venv/installed # build the wheel in dist/
-	@rm -rf build/lib dist # the wheel would hold what was deleted since
+	@rm -rf dist
 	$(BIN)/python -m pip wheel --quiet --disable-pip-version-check --no-deps --wheel-dir dist .
 	@ls dist/*.whl
 

@@ -25,12 +25,13 @@ def start(
     before: Callable[[], None] | None = None,
     hashes: str = "0",
     wrapper: Sequence[str] = (),
+    python: str | Path = sys.executable,
 ) -> Iterator[subprocess.Popen[bytes]]:
     """Start a scheduler or a worker in a folder of its own; it is killed at the end."""
     folder.mkdir()
     with (folder / "log").open("wb") as log:
         process = subprocess.Popen(
-            [*wrapper, sys.executable, "-m", "dask", *words, "--no-dashboard"],
+            [*wrapper, python, "-m", "dask", *words, "--no-dashboard"],
             cwd=folder,
             env=os.environ | {"PYTHONPATH": str(source), "PYTHONSAFEPATH": "1", "PYTHONHASHSEED": hashes},
             stdout=log,

@@ -53,7 +53,9 @@ def read_rows(run: str) -> list[dict[str, str]]:
 
 
 def test_this_is_the_wheel_on_windows() -> None:
-    where = call([sys.executable, "-c", "import bench, sys; print(sys.platform, bench.__file__)"]).stdout
+    where = call(
+        [sys.executable, "-c", "import election_bench, bench, sys; print(sys.platform, bench.__file__)"]
+    ).stdout
     assert where.startswith("win32")
     assert "site-packages" in where
 
@@ -114,7 +116,7 @@ def test_an_own_algorithm_runs_in_workers_that_end_with_the_command() -> None:
 
 def test_a_busy_worker_ends_with_its_parent() -> None:
     script = """
-import os
+import os, election_bench
 from bench._support.host.fresh_interpreter import SpawnedProcess
 from bench._support.host.worker_pool import worker_main
 worker = SpawnedProcess(worker_main, exec, ["print(flush=True)\\nwhile True: pass"], os.getpid())

@@ -1,5 +1,6 @@
 """The package works outside the checkout, installed from a wheel, an sdist or a git URL."""
 
+import json
 import os
 import re
 import shlex
@@ -9,6 +10,7 @@ import sys
 import sysconfig
 import tomllib
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from pathlib import Path
 from urllib.request import urlopen
 from zipfile import ZipFile
@@ -18,7 +20,11 @@ import pytest
 from bench.cli import cli
 from bench.trial.loader.added_files import DIRECTORY_VARIABLE
 from tests import BIN, ROOT
+from tests.helpers import dask_cluster
+from tests.helpers.commands import bench
 from tests.helpers.needs import need
+from tests.helpers.run_rows import rows
+from tests.helpers.waiting import wait_until
 
 PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check")
 LOCK = ("flock", "lock", "sh", "-c", "echo leading; exec sleep 600")
@@ -39,6 +45,23 @@ COMMANDS = {
     "tune -a raft -n 3 --timeouts 100ms,300ms -t 4 --observe 2s -o tuned": (0,),
     TRY: (0, 1, 3),
 }
+HOSTS = ("127.0.0.1", "127.0.0.2")
+TYPED = """
+import election_bench as eb
+from election_bench import *
+
+reveal_type(eb.read("run"))
+
+
+class Mine(Node):
+    def on_start(self) -> None:
+        reveal_type(self.id)
+
+
+class Variant(eb.Raft):
+    def on_start(self) -> None:
+        reveal_type(self.n)
+"""
 
 
 def check(*command, cwd=None):
@@ -97,17 +120,18 @@ def wheel(source, build_tools, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def installed(wheel, tmp_path_factory):
-    return install(wheel, tmp_path_factory.mktemp("my env"))
+    return install([wheel], tmp_path_factory.mktemp("my env"))
 
 
-def install(wheel, home):
-    """Create a virtual environment with the wheel, which borrows its dependencies from this one."""
+def install(wheels, home):
+    """Create a virtual environment with these wheels, which borrows its dependencies from this one."""
     check(sys.executable, "-m", "venv", "--without-pip", home)
-    check(*PIP, "--python", home / "bin" / "python", "install", "--no-deps", "--no-compile", wheel)
+    for wheel in wheels:
+        check(*PIP, "--python", home / "bin" / "python", "install", "--no-deps", "--no-compile", wheel)
     # The .pth files there, which lead to the checkout, are not read
     libraries = Path(pytest.__file__).parents[1]
     (site_packages(home) / "dependencies.pth").write_text(f"{libraries}\n")
-    where = check(home / "bin" / "python", "-c", "import bench; print(bench.__file__)", cwd=home)
+    where = check(home / "bin" / "python", "-c", "import election_bench as it; print(it.__file__)", cwd=home)
     assert where.startswith(str(home))
     return home
 
@@ -135,20 +159,41 @@ def check_command(installed, words, directory):
     assert "harness failed" not in output, f"{words}\n{output}"
 
 
+def packed_name(name):
+    """Return where the wheel has a file of the checkout."""
+    return name.removeprefix("bench/package/") if name.startswith("bench/package/") else f"election_bench/{name}"
+
+
 def missing_files(source, packed):
     tracked = check("git", "ls-files", "bench", "algorithms", cwd=source).splitlines()
-    expected = {name.removeprefix("bench/package/") for name in tracked} - {"build.py"}
-    return expected - packed.keys()
+    return {packed_name(name) for name in tracked if name != "bench/package/build.py"} - packed.keys()
 
 
 def test_the_wheel_has_every_file_of_the_packages_and_no_other_top_level_name(source, wheel):
     packed = contents(wheel)
     assert missing_files(source, packed) == set()
-    assert {name.partition("/")[0] for name in packed} == {"algorithms", "bench", "election_bench"}
+    assert {name.partition("/")[0] for name in packed} == {"election_bench"}
+    with ZipFile(wheel) as archive:
+        (listed,) = [name for name in archive.namelist() if name.endswith("/top_level.txt")]
+        assert archive.read(listed).split() == [b"election_bench"]
+
+
+def test_the_source_files_are_those_of_the_checkout(source, wheel):
+    names = set(check("git", "ls-files", "bench/*.py", "algorithms/*.py", cwd=source).splitlines())
+    expected = {packed_name(name): (source / name).read_bytes() for name in names - {"bench/package/build.py"}}
+    assert {name: data for name, data in contents(wheel).items() if name.endswith(".py")} == expected
+
+
+def test_what_an_earlier_build_left_is_not_packed(source, wheel, build_tools, tmp_path):
+    copy = shutil.copytree(source, tmp_path / "source")
+    for package in ("bench", "election_bench/bench"):
+        (copy / "build" / "lib" / package).mkdir(parents=True)
+        (copy / "build" / "lib" / package / "deleted.py").touch()
+    assert contents(build_wheel(copy, tmp_path, build_tools)).keys() == contents(wheel).keys()
 
 
 def test_a_wheel_without_one_data_file_fails_both_checks(source, wheel, tmp_path):
-    removed = "bench/play/game.html"
+    removed = "election_bench/bench/play/game.html"
     damaged = tmp_path / wheel.name
     with ZipFile(wheel) as whole, ZipFile(damaged, "w") as archive:
         for name in whole.namelist():
@@ -156,7 +201,7 @@ def test_a_wheel_without_one_data_file_fails_both_checks(source, wheel, tmp_path
                 archive.writestr(name, whole.read(name))
     assert missing_files(source, contents(damaged)) == {removed}
     with pytest.raises(AssertionError, match=r"game\.html"):
-        check_command(install(damaged, tmp_path / "env"), "play -o game", tmp_path)
+        check_command(install([damaged], tmp_path / "env"), "play -o game", tmp_path)
 
 
 def test_a_git_url_installs_the_same_files_as_the_sdist(source, wheel, build_tools, tmp_path):
@@ -199,3 +244,99 @@ def test_pages_are_served(installed, words, tmp_path):
         finally:
             process.terminate()
             process.communicate()
+
+
+def run_installed(installed, words, directory):
+    """Run a command that must succeed, and return what it prints."""
+    with start(installed, words, directory) as process:
+        output, _ = process.communicate()
+    assert process.returncode == 0, f"{words}\n{output}"
+    return output
+
+
+def verdicts(run):
+    return {row["verdict"] for row in rows(run)}
+
+
+def test_the_module_is_the_command(installed, tmp_path):
+    usage = check(installed / "bin" / "python", "-m", "election_bench", "--help", cwd=tmp_path)
+    assert "-m election_bench" in usage.splitlines()[0]
+
+
+def test_a_type_checker_sees_the_types(installed, tmp_path):
+    (tmp_path / "typed.py").write_text(TYPED)
+    python = installed / "bin" / "python"
+    said = check(sys.executable, "-m", "mypy", "--strict", "--python-executable", python, "typed.py", cwd=tmp_path)
+    assert re.findall(r'Revealed type is "(?:[\w.]+\.)?(.*)"', said) == ["Results", "int", "int"]
+
+
+def build_other_wheel(directory):
+    """Build another distribution that has the package `algorithms`, with a `model` of its own."""
+    info = "sorting-1.0.dist-info"
+    files = {
+        "algorithms/__init__.py": "from algorithms.model import sort\n",
+        "algorithms/model.py": "sort = sorted\n",
+        f"{info}/METADATA": "Metadata-Version: 2.1\nName: sorting\nVersion: 1.0\n",
+        f"{info}/WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
+    }
+    files[f"{info}/RECORD"] = "".join(f"{name},,\n" for name in [*files, f"{info}/RECORD"])
+    wheel = directory / "sorting-1.0-py3-none-any.whl"
+    with ZipFile(wheel, "w") as archive:
+        for name, text in files.items():
+            archive.writestr(name, text)
+    return wheel
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["installed before", "installed after"])
+def test_it_works_beside_another_distribution_with_algorithms(wheel, tmp_path, order):
+    home = install([build_other_wheel(tmp_path), wheel][::order], tmp_path / "env")
+    for imports in ("algorithms", "algorithms, election_bench", "election_bench, algorithms"):
+        code = f"import {imports}; print(*algorithms.sort('ba'))"
+        assert check(home / "bin" / "python", "-c", code, cwd=tmp_path) == "a b\n"
+    copy = (ROOT / "algorithms/complete/bully.py").read_text()
+    (tmp_path / "mine.py").write_text(f"{copy}\nfrom algorithms import sort\n")
+    run_installed(home, "run -a mine.py,raft -n 3 -f none -t 1 --delta 50ms --no-report -o real", tmp_path)
+    assert verdicts(tmp_path / "real") == {"elected"}
+
+
+def test_it_resumes_a_run_of_the_checkout(installed, tmp_path):
+    shutil.copy(ROOT / "bench/docs/programs/lcr.py", tmp_path)
+    words = "run -e simulate -a lcr.py,ring -n 4 -f none -t 3 --no-report -o begun"
+    bench(*words.split(), cwd=tmp_path)
+    trials = tmp_path / "begun" / "trials.csv"
+    whole = trials.read_text()
+    trials.write_text("".join(whole.splitlines(keepends=True)[:3]))
+    run_installed(installed, "run --resume -a lcr.py,ring --no-report -o begun", tmp_path)
+    assert sorted(trials.read_text().splitlines()) == sorted(whole.splitlines())
+
+
+@pytest.mark.parametrize("engine", ["simulate", "hosts"])
+def test_a_fresh_dask_cluster_runs_its_tasks(installed, engine, tmp_path):
+    shutil.copy(ROOT / "algorithms/ring/chang_roberts.py", tmp_path / "mine.py")
+    known = tmp_path / "address.json"
+    with ExitStack() as stack:
+
+        def start_dask(name, *words):
+            # The checkout must not be on their path
+            options = {"python": installed / "bin" / "python", "source": tmp_path / name}
+            words += ("--scheduler-file", str(known))
+            stack.enter_context(dask_cluster.start(tmp_path / name, *words, **options))
+
+        start_dask("scheduler", "scheduler", "--host", "127.0.0.1", "--port", "0")
+        wait_until(lambda: known.exists() and known.stat().st_size, "Dask")
+        for host in HOSTS:
+            start_dask(host, "worker", "--host", host, "--no-nanny", "--nthreads", "1", *dask_cluster.AS_HOST)
+        dask_cluster.await_workers(tmp_path, HOSTS)
+        address = json.loads(known.read_text())["address"]
+        words = f"run -e {engine} --cluster {address} -a mine.py,ring -n 3 -f none -t 2 --delta 50ms --no-report -o out"
+        run_installed(installed, words, tmp_path)
+    assert verdicts(tmp_path / "out") == {"elected"}
+
+
+@pytest.mark.parametrize(("library", "adapter"), [("pysyncobj", "pysyncobj"), ("kubernetes", "kubernetes-lease")])
+def test_the_servers_that_are_our_own_modules_start(installed, library, adapter, tmp_path):
+    pytest.importorskip(library, reason="make setup-all")
+    if library == "kubernetes":
+        need("etcd")
+    run_installed(installed, f"run -a {adapter} -n 3 -f none -t 1 --no-report -o out", tmp_path)
+    assert verdicts(tmp_path / "out") == {"elected"}
