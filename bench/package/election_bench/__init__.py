@@ -25,12 +25,13 @@ def load_bench() -> None:
     assert spec is not None
     assert spec.origin is not None
     assert spec.loader is not None
-    loaded = getattr(sys.modules.get("bench"), "__file__", None)
-    if loaded is not None and os.path.realpath(loaded) == os.path.realpath(spec.origin):
-        return
-    for other in list(sys.modules):
-        if other.partition(".")[0] == "bench":
-            del sys.modules[other]
+    if "bench" in sys.modules:
+        loaded = getattr(sys.modules["bench"], "__file__", None)
+        if loaded is not None and os.path.realpath(loaded) == os.path.realpath(spec.origin):
+            return
+        for other in list(sys.modules):
+            if other.partition(".")[0] == "bench":
+                del sys.modules[other]
     sys.modules["bench"] = module_from_spec(spec)
     spec.loader.exec_module(sys.modules["bench"])
 

@@ -77,7 +77,7 @@ def test_its_name_is_the_same_beside_another_algorithms_directory(added, tmp_pat
 
 
 def test_a_wheel_is_not_searched(added, monkeypatch):
-    monkeypatch.setattr(added_files, "NOT_IN_WHEEL", added / "missing")
+    monkeypatch.setattr(added_files, "IS_CHECKOUT", False)
     assert load_added() == ([], [])
 
 
