@@ -12,7 +12,8 @@ from importlib.machinery import all_suffixes
 from pathlib import Path
 from typing import NamedTuple
 
-from bench._support.text_files import to_utf8
+from bench._support.own_packages import means_ours
+from bench._support.text_files import decode_text
 from bench.trial.loader.user_code import is_users_file
 
 OURS = frozenset(("algorithms", "bench", "election_bench"))
@@ -30,7 +31,7 @@ class Import(NamedTuple):
 def read_imports(file: Path) -> Iterator[Import]:
     """List the imports of a file, including those inside functions."""
     try:
-        tree = ast.parse(to_utf8(file.read_bytes()).decode("utf-8-sig", errors="replace"))
+        tree = ast.parse(decode_text(file.read_bytes()))
     except (OSError, SyntaxError, ValueError, RecursionError):
         return  # if the file is ever imported, that reports the error
     for node in ast.walk(tree):
@@ -128,7 +129,7 @@ def defines(file: Path, words: Sequence[str]) -> bool:
     """Return whether `words` is a single name that occurs in a file."""
     if len(words) != 1 or not file.is_file():
         return False
-    return words[0] in re.findall(r"\w+", file.read_text("utf-8", "replace"))
+    return words[0] in re.findall(r"\w+", decode_text(file.read_bytes()))
 
 
 class ImportGraph:
@@ -171,7 +172,8 @@ class ImportGraph:
 
     def follow_absolute(self, words: list[str]) -> Iterator[Path]:
         own = [it.parent for it in self.file.parents if self.is_own_package(it, words)]
-        on_path = filter(is_users_folder, find_on_path(words[0]))
+        is_ours = means_ours(".".join(words[:-1]), words[-1:])
+        on_path = () if is_ours else filter(is_users_folder, find_on_path(words[0]))
         for folder in (*own, *self.folders, *on_path):
             if not provides(folder, words):
                 continue

@@ -6,7 +6,7 @@ import pytest
 from algorithms import ALGORITHMS
 from bench.engines.base.interface import Settings
 from bench.regress.sampled.cases import parse_case_name
-from bench.regress.sampled_gate import as_stored_trial
+from bench.regress.stored_cases import as_stored_trial
 from bench.report.compare.compare import compare_runs
 from bench.report.data.load import load_results
 from bench.runs.past.stored_trials import TrialReader
@@ -107,6 +107,11 @@ def test_older_trials_pool_without_their_outdated_columns(correction, tmp_path, 
     assert judge(old, new) == (False, False)
     assert load_results(old, new).trials[columns].count(axis=1).tolist() == [0, len(columns)]
     assert load_results(old).trials[columns].count(axis=1).tolist() == [len(columns)]
+
+
+def test_each_has_its_own_reason():
+    """A loaded run names the corrections that a trial predates by their reasons."""
+    assert len({it.reason for it in CORRECTIONS}) == len(CORRECTIONS)
 
 
 def test_the_oldest_come_first():
