@@ -18,7 +18,7 @@ file = pathlib.Path("call.py")
 file.write_text(file.read_text().replace("return 0", "return 0 + 1"))
 """
 RUN_AND_PLOT = """
-run = eb.run(algorithms=call.Caller, nodes="2,3", faults="none", trials=2, engine={!r}, delta="50ms")
+run = eb.run(profile="pipes", algorithms=call.Caller, nodes="2,3", faults="none", trials=2, engine={!r}, delta="50ms")
 ax = eb.plot(run, "messages", x="n", algorithm=call.Caller)
 print(*map(int, ax.lines[0].get_ydata()))
 """

@@ -13,7 +13,8 @@ from tests.helpers.projects import CALLER
 from tests.helpers.run_rows import rows
 
 # Neither algorithm has a timer, so a busy machine changes no count
-SWEEP = "run -a chang_roberts,ring -n 3,5 -f none,leader-crash -t 3 --ids worst --latency 2ms --delta 1s --no-report"
+SWEEP = "run --profile pipes -a chang_roberts,ring -n 3,5 -f none,leader-crash -t 3 --ids worst"
+SWEEP += " --latency 2ms --delta 1s --no-report"
 LINK_DELAY_S = 0.002
 
 

@@ -70,6 +70,6 @@ def test_one_election_of_8_in_simulation(benchmark: Benchmark, algorithm: str) -
 @pytest.mark.parametrize("algorithm", SIX)
 def test_one_election_of_8_on_processes(benchmark: Benchmark, algorithm: str) -> None:
     benchmark.group = "one election of 8, processes"
-    rows = benchmark_election(benchmark, algorithm, nodes=8, delta="50ms")
+    rows = benchmark_election(benchmark, algorithm, profile="pipes", nodes=8, delta="50ms")
     # Each of the seven others must hear from somebody
     assert min(row.messages for row in rows) >= 7

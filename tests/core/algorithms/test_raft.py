@@ -14,7 +14,8 @@ from algorithms.quorum.raft import PreVote, Raft
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
-from bench.runs.options.settings import make_settings, read_profile
+from bench.runs.options.profiles import read_profile
+from bench.runs.options.settings import make_settings
 from bench.trial.execution_record import Execution
 from bench.trial.measure_row import make_row
 from bench.trial.row import Trial

@@ -50,7 +50,7 @@ def command(capsys, *words):
 @pytest.mark.usefixtures("lockstep", "few_figures")
 def test_an_engine_of_ones_own_works_with_every_command(tmp_path, capsys):
     run = tmp_path / "run"
-    grid = ("-a", "chang_roberts", "-n", "4", "-f", "none,leader-crash", "-e", "lockstep")
+    grid = ("--profile", "pipes", "-a", "chang_roberts", "-n", "4", "-f", "none,leader-crash", "-e", "lockstep")
     assert "all messages travel in rounds" in command(capsys, "list", "engines")
     assert command(capsys, "run", *grid, "-t", "3", "--dry-run").startswith("6 trials, about ")
     assert "report: " in command(capsys, "run", *grid, "-t", "3", "-o", run)
@@ -60,7 +60,7 @@ def test_an_engine_of_ones_own_works_with_every_command(tmp_path, capsys):
     assert (run / "report.html").exists()
     assert "verdict            elected\n" in command(capsys, "replay", run, "1")
     assert "(stored:" not in command(capsys, "replay", run, "1")
-    assert "elects 4" in command(capsys, "trace", *grid[:4], "-e", "lockstep")
+    assert "elects 4" in command(capsys, "trace", *grid[:6], "-e", "lockstep")
     assert "elects 4" in command(capsys, "trace", run, "0")
 
 

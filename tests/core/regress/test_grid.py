@@ -135,9 +135,10 @@ def test_identical_trials_are_not_repeated_and_varying_ones_are():
 
 def test_a_run_gives_a_tree_its_own_graph(tmp_path):
     name = write_edited(tmp_path, "saturation")
-    trials = run(algorithms=name, nodes=9, engine="simulate", faults="none", trials=1).trials
+    options = {"profile": "pipes", "algorithms": name, "nodes": 9, "engine": "simulate", "faults": "none", "trials": 1}
+    trials = run(**options).trials
     assert (trials["topology"].item(), trials["messages"].item()) == ("tree", 4 * 9 - 4)
-    trials = run(algorithms=name, nodes=9, engine="simulate", faults="none", trials=1, topology="torus").trials
+    trials = run(**options, topology="torus").trials
     assert (trials["overlay"].item(), trials["messages"].item()) == ("tree", 4 * 9 - 4)
 
 

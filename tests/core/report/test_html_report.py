@@ -45,7 +45,7 @@ def test_the_page_has_mean_messages_and_a_table_names_its_median(tmp_path: Path)
 
 def test_the_page_counts_suspicions_without_the_heartbeats(tmp_path: Path) -> None:
     options = {"algorithms": "bully", "nodes": 5, "faults": "leader-crash", "trials": 2, "detector": "heartbeat"}
-    run = api.run(**options, engine="simulate", out=tmp_path / "r")
+    run = api.run(profile="pipes", **options, engine="simulate", out=tmp_path / "r")
     mean = run.kinds.query("kind == 'Suspicion'")["count"].sum() / 2
     page = build_report(run).read_text()
     assert 0 < float(row_of(page, "everything", "Bully")["Suspicions"]) == mean < run.trials["detector_messages"].min()

@@ -81,7 +81,7 @@ def test_a_wheel_is_not_searched(added, monkeypatch):
     assert load_added() == ([], [])
 
 
-@pytest.mark.parametrize("profile", ["quick", "default", "full", "faults"])
+@pytest.mark.parametrize("profile", ["", "quick", "default", "full", "faults"])
 def test_a_profile_runs_it_in_the_grids_of_its_own_list_and_of_all(added, profile):
     grids = choose_settings({}, profile).grids
 
@@ -95,7 +95,7 @@ def test_a_profile_runs_it_in_the_grids_of_its_own_list_and_of_all(added, profil
 
 @pytest.mark.parametrize(
     ("options", "profile"),
-    [({"algorithms": "bully"}, "quick"), ({"algorithms": "all"}, "quick"), ({}, ""), ({}, "families")],
+    [({"algorithms": "bully"}, "quick"), ({"algorithms": "all"}, "quick"), ({}, "pipes"), ({}, "families")],
 )
 def test_no_other_run_has_it(added, options, profile):
     assert NAME not in choose_settings(options, profile).names

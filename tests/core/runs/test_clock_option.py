@@ -33,7 +33,7 @@ def test_four_profiles_use_the_virtual_clock(profile):
 
 def test_all_other_runs_keep_the_wall_clock(tmp_path):
     (tmp_path / "own.toml").write_text("trials = 2")
-    for profile in ("", "scale", str(tmp_path / "own.toml")):
+    for profile in ("pipes", "scale", str(tmp_path / "own.toml")):
         assert choose(profile, latency="20ms").clock == "wall"
 
 

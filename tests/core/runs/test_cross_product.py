@@ -8,7 +8,7 @@ from bench.errors import BadInputError
 from bench.runs.options.settings import apply_profile, choose_settings
 from bench.runs.plan.trial_numbering import Schedule
 
-SIMULATED = {"engine": "simulate", "delta": "50ms", "trials": "1"}
+SIMULATED = {"profile": "pipes", "engine": "simulate", "delta": "50ms", "trials": "1"}
 
 
 def test_the_default_profile_crosses_sizes_and_patterns_on_both_engines() -> None:
@@ -29,8 +29,8 @@ def test_a_run_with_its_own_sizes_has_thirty_trials_of_all_six_algorithms() -> N
 
 
 @pytest.mark.parametrize("options", [{"nodes": "200"}, {"engine": "simulate"}, {"latency": "90ms"}])
-def test_another_grid_does_not_inherit_the_fixed_delta(options: dict[str, str]) -> None:
-    assert {grid.delta for grid in choose_settings(options, "").grids} == {"auto"}
+def test_pipes_has_no_fixed_delta(options: dict[str, str]) -> None:
+    assert {grid.delta for grid in choose_settings(options, "pipes").grids} == {"auto"}
 
 
 def test_a_profile_runs_the_grids_that_apply_to_the_named_algorithm() -> None:
@@ -45,9 +45,9 @@ def test_real_systems_take_the_first_grid_of_a_profile_for_algorithms() -> None:
 
 def test_a_run_of_which_no_cell_applies_is_refused() -> None:
     options = {"algorithms": "ring", "nodes": "4", "faults": "loss:0.1"}
-    assert Schedule(choose_settings(options, ""), {}).list_exclusions() == []
+    assert Schedule(choose_settings(options, "pipes"), {}).list_exclusions() == []
     with pytest.raises(BadInputError, match="ring assumes reliable channels"):
-        choose_settings(options | {"within_model": "true"}, "")
+        choose_settings(options | {"within_model": "true"}, "pipes")
 
 
 def test_a_given_horizon_holds_without_a_quorum() -> None:

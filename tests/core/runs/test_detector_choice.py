@@ -31,26 +31,28 @@ STORED = OPTIONS | {"algorithms": "paxos,raft", "faults": f"none,{CUT}", "trials
     ("profile", "flags", "detectors"),
     [
         ("", {}, [DIRECT]),
+        ("pipes", {}, [DIRECT]),
         ("default", {}, [DIRECT]),
-        ("", {"faults": f"leader-crash+{CUT}"}, [DIRECT]),
-        ("", {"faults": "loss:0.5,on=leader"}, [DIRECT]),
-        ("", {"faults": "delay:9ms,for=1s"}, [DIRECT]),
+        ("pipes", {"faults": f"leader-crash+{CUT}"}, [DIRECT]),
+        ("pipes", {"faults": "loss:0.5,on=leader"}, [DIRECT]),
+        ("pipes", {"faults": "delay:9ms,for=1s"}, [DIRECT]),
         ("default", {"faults": "loss:0.1,duplicate:0.5,on=leader"}, ["heartbeat:probe=all"]),
-        ("", {"faults": f"none,partition:bridge,{CUT}"}, ["perfect", "heartbeat", DIRECT]),
-        ("", {"nodes": "16,17"}, [DIRECT, "heartbeat"]),
-        ("", {"detector": "heartbeat"}, ["heartbeat"]),
+        ("pipes", {"faults": f"none,partition:bridge,{CUT}"}, ["perfect", "heartbeat", DIRECT]),
+        ("pipes", {"nodes": "16,17"}, [DIRECT, "heartbeat"]),
+        ("pipes", {"detector": "heartbeat"}, ["heartbeat"]),
         ("default", {"detector": "heartbeat:probe=all"}, ["heartbeat:probe=all"]),
         ("default", {"param": ["heartbeat.timeout=1s,2s"]}, [f"{DIRECT},timeout=1s", f"{DIRECT},timeout=2s"]),
-        ("", {"param": ["heartbeat.probe=all"]}, ["heartbeat:probe=all"]),
-        ("", {"detector": "heartbeat:period=1ms,direct,heartbeat"}, ["heartbeat:period=1ms,direct", "heartbeat"]),
+        ("pipes", {"param": ["heartbeat.probe=all"]}, ["heartbeat:probe=all"]),
+        ("pipes", {"detector": "heartbeat:period=1ms,direct,heartbeat"}, ["heartbeat:period=1ms,direct", "heartbeat"]),
     ],
 )
 def test_the_detector_of_each_grid(profile, flags, detectors) -> None:
     assert [grid.detector for grid in choose_settings(OPTIONS | flags, profile).grids] == detectors
 
 
-def test_a_single_trial_gets_it() -> None:
-    assert single_trial_settings(OPTIONS).detector == DIRECT
+@pytest.mark.parametrize("profile", ["", "pipes"])
+def test_a_single_trial_gets_it(profile) -> None:
+    assert single_trial_settings(OPTIONS, profile).detector == DIRECT
 
 
 def test_only_a_users_profile_names_a_detector(tmp_path, monkeypatch) -> None:
@@ -75,7 +77,7 @@ def test_only_a_users_profile_names_a_detector(tmp_path, monkeypatch) -> None:
     ],
 )
 def test_a_run_points_to_it(flags, hints) -> None:
-    schedule = Schedule(choose_settings(OPTIONS | flags, ""), {})
+    schedule = Schedule(choose_settings(OPTIONS | flags, "pipes"), {})
     engine = get_engine("simulate")
     warnings = RunWarnings()
     for planned in schedule.pick(list(schedule.numbers)):
@@ -94,14 +96,14 @@ def runs(tmp_path_factory) -> tuple[Path, Path]:
     folder = tmp_path_factory.mktemp("detectors")
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("bench.trial.detector_choice.MAX_DIRECT_NODES", 0)
-        eb.run(**STORED, out=folder / "old")
-    eb.run(**STORED, out=folder / "new")
+        eb.run(profile="pipes", **STORED, out=folder / "old")
+    eb.run(profile="pipes", **STORED, out=folder / "new")
     return folder / "old", folder / "new"
 
 
 def test_the_command_that_started_a_run_resumes_it(runs) -> None:
     for folder in runs:
-        check_resumed(read_manifest(folder).settings, STORED, None)
+        check_resumed(read_manifest(folder).settings, STORED, "pipes")
 
 
 @pytest.mark.parametrize("order", [1, -1])
@@ -113,7 +115,7 @@ def test_compare_blames_the_suite_but_not_for_own_heartbeats(runs, order) -> Non
 
 
 def test_a_detector_that_the_user_chose_is_another_condition(runs, tmp_path) -> None:
-    eb.run(**OPTIONS, detector="heartbeat", out=tmp_path / "chosen")
+    eb.run(profile="pipes", **OPTIONS, detector="heartbeat", out=tmp_path / "chosen")
     with pytest.raises(BadInputError, match=r"--detector differs .*heartbeat:direct"):
         compare_runs(tmp_path / "chosen", runs[1])
 

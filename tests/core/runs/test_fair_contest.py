@@ -36,24 +36,17 @@ def test_the_default_profile_gives_all_six_the_same_cells_and_heartbeats():
     assert all(set(SIX) <= names for (*_, fault), names in cells.items() if fault != "cut:every")
 
 
-def test_a_run_with_its_own_grid_keeps_the_defaults_of_the_algorithms():
-    own = choose_settings({"nodes": "5"}, "")
+def test_pipes_keeps_the_defaults_of_the_algorithms():
+    own = choose_settings({"nodes": "5"}, "pipes")
     assert (own.algorithms, own.faults, own.parameters) == (tuple(SIX), ("none", "leader-crash"), {})
-    assert choose_settings({"algorithms": "raft", "nodes": "5"}, "").parameters == {}
-    assert [grid.parameters for grid in choose_settings({"algorithms": "ring"}, "").grids if grid.parameters] == []
+    assert choose_settings({"algorithms": "raft", "nodes": "5"}, "pipes").parameters == {}
+    assert [grid.parameters for grid in choose_settings({"algorithms": "ring"}, "pipes").grids if grid.parameters] == []
 
 
-def test_only_a_profile_runs_lamports_clock():
+def test_the_default_profile_runs_lamports_clock_and_pipes_does_not():
     (first, *_) = choose_settings({"algorithms": "lamport"}, "default").grids
     assert first.parameters == {"lamport": {"mode": "clock", "clock": "random:1000"}}
-    assert not any(grid.parameters for grid in choose_settings({"algorithms": "lamport"}, "").grids)
-
-
-@pytest.mark.parametrize("options", [{"faults": "none"}, {"engine": "simulate"}, {"delta": "5ms"}, {"project": True}])
-def test_the_link_delay_of_the_profile_gives_way_to_options_that_it_does_not_suit(options):
-    settings = choose_settings(options, "")
-    assert ("20ms" in settings.latencies, settings.nodes) == (False, (4, 8, 16, 64))
-    assert settings.also.count(replace(settings, also=(), project=False)) == 0, "bare pipes would run twice"
+    assert not any(grid.parameters for grid in choose_settings({"algorithms": "lamport"}, "pipes").grids)
 
 
 def test_a_constant_delay_changes_neither_the_initiators_nor_the_hops(run):
@@ -88,19 +81,19 @@ def test_the_initiators_of_the_default_profile_give_bully_its_exact_mean():
 
 
 def test_a_run_that_stops_early_or_goes_on_still_spreads_its_initiators():
-    schedule = Schedule(choose_settings(SPREAD | {"trials": 16}, ""), {})
+    schedule = Schedule(choose_settings(SPREAD | {"trials": 16}, "pipes"), {})
     assert {rank // 16 for rank in list_ranks(schedule[:5])} == {0, 1, 2, 3}
     assert len(set(list_ranks(schedule.pick(range(48))))) > 32
 
 
 def test_a_stored_run_keeps_its_initiators_and_resumes():
     options = SPREAD | {"trials": 4}
-    stored = json.decode(json.encode(Manifest(settings=choose_settings(options, "")).as_stored()))
+    stored = json.decode(json.encode(Manifest(settings=choose_settings(options, "pipes")).as_stored()))
     assert list_ranks(Schedule(Manifest.parse(stored).settings, {})) == [40, 23, 55, 8]
     del stored["settings"]["old_ranks"]
     older = Manifest.parse(Manifest.parse(stored).as_stored()).settings
     assert list_ranks(Schedule(older, {})) == [32, 16, 48, 8]
-    check_resumed(older, options, None)
+    check_resumed(older, options, "pipes")
     check_resumed(older, {}, None)
 
 
@@ -114,7 +107,9 @@ def test_under_each_fault_of_the_default_profile_the_nodes_draw_the_same_numbers
 
 def test_independent_faults_have_other_seeds_but_the_same_ids():
     options = {**SIM, "algorithms": "raft", "nodes": "5", "faults": "leader-crash,cascade:2", "trials": 1}
-    first, second = (it.scenario for it in Schedule(choose_settings(options | {"independent_faults": True}, ""), {}))
+    first, second = (
+        it.scenario for it in Schedule(choose_settings(options | {"independent_faults": True}, "pipes"), {})
+    )
     assert (first.seed == second.seed, first.ids == second.ids) == (False, True)
 
 
@@ -128,7 +123,7 @@ def test_an_algorithm_that_the_default_profile_does_not_know_gets_the_most_trial
 
 
 def test_a_stored_run_keeps_the_phases_of_its_seeds():
-    settings = choose_settings({**SIM, "algorithms": "ring", "nodes": "4", "faults": "leader-crash"}, "")
+    settings = choose_settings({**SIM, "algorithms": "ring", "nodes": "4", "faults": "leader-crash"}, "pipes")
     older = Schedule(replace(settings, even_phases=False), {})[0].scenario
     single = Schedule(replace(settings, trials=1), {})[0].scenario
     assert older.plan == single.plan != Schedule(settings, {})[0].scenario.plan

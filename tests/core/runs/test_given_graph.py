@@ -17,7 +17,7 @@ from tests.helpers.in_process import refusal
 from tests.tools.docs.pages import DOCS
 
 
-def plan(profile="", **options):
+def plan(profile="pipes", **options):
     """Return the scenarios of a run, the first of each algorithm."""
     settings = choose_settings({"faults": "none", "trials": "1"} | options, profile)
     return {it.scenario.algorithm: it.scenario for it in reversed(Schedule(settings, {}))}
@@ -25,7 +25,7 @@ def plan(profile="", **options):
 
 def test_a_file_gives_the_size_the_delays_and_the_winners_distance(line):
     options = {"topology": "line.csv", "ids": "ascending"} | ONE_TRIAL
-    trials = eb.run(algorithms="flood_max,bully,chang_roberts", out="run", **options).trials
+    trials = eb.run(profile="pipes", algorithms="flood_max,bully,chang_roberts", out="run", **options).trials
     assert trials["n"].tolist() == [4] * 3
     assert trials["overlay"].tolist() == ["", "complete", "unidirectional ring"]
     # Tunis wins, and the others are 5, 35 and 45 ms away
@@ -60,13 +60,13 @@ def test_the_winners_distance_includes_the_delay_of_a_fault(line, options, dista
     rows = ["site,Oslo,Paris,Rome,Tunis", "Oslo,0,20,80,70", "Paris,20,0,60,50", "Rome,80,60,0,10", "Tunis,70,50,10,0"]
     line.with_name("trips.csv").write_text("\n".join(rows))
     options = ONE_TRIAL | {"faults": "delay:trips.csv", "ids": "ascending"} | options
-    trials = eb.run(algorithms="flood_max,bully", **options).trials
+    trials = eb.run(profile="pipes", algorithms="flood_max,bully", **options).trials
     assert trials["leader_distance_s"].tolist() == pytest.approx([distance_ms / 1e3] * 2)
 
 
 def test_the_algorithms_of_a_trial_share_its_random_graph():
     options = {"algorithms": "flood_max,raft", "nodes": "12", "topology": "erdos-renyi:0.3"}
-    settings = choose_settings(options | ONE_TRIAL | {"trials": 2}, "")
+    settings = choose_settings(options | ONE_TRIAL | {"trials": 2}, "pipes")
     graphs = [it.scenario.whole_graph.neighbours for it in Schedule(settings, {})]
     assert graphs[0] == graphs[1] != graphs[2] == graphs[3]
 
@@ -114,12 +114,12 @@ def test_an_overlay_on_real_processes_gets_a_link_delay(tmp_path):
 
 def test_each_graph_has_its_own_size(line):
     options = {"algorithms": "bully", "topology": "line.csv,0-1/1-2,star", "nodes": "7"}
-    settings = choose_settings(options | ONE_TRIAL, "")
+    settings = choose_settings(options | ONE_TRIAL, "pipes")
     assert [grid.nodes for grid in settings.grids] == [(4,), (3,), (7,)]
 
 
 def test_a_trace_has_the_states_of_its_nodes_without_the_file(line):
-    log, is_broken = run_one({"algorithms": "flood_max", "topology": "line.csv", **ONE_TRIAL})
+    log, is_broken = run_one({"algorithms": "flood_max", "topology": "line.csv", **ONE_TRIAL}, "pipes")
     line.unlink()
     forget_measurements()
     assert not is_broken

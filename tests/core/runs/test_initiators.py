@@ -11,6 +11,7 @@ from tests.helpers.in_process import succeed
 from tests.helpers.process_trials import scene, trial
 
 CRASH = {"engine": "simulate", "algorithms": "bully", "faults": "leader-crash", "latency": "1ms", "trials": 8}
+CRASH |= {"profile": "pipes"}
 
 
 @pytest.fixture(scope="module")
@@ -51,5 +52,5 @@ def test_heartbeats_do_not_pool_trials_with_other_initiators(initiators, tmp_pat
 
 @pytest.mark.usefixtures("no_figures")
 def test_the_table_says_whose_timers_ignore_the_initiators(tmp_path):
-    words = "run -e simulate -a bully,raft -n 3 -t 1 -f leader-crash --initiators lowest -o"
+    words = "run --profile pipes -e simulate -a bully,raft -n 3 -t 1 -f leader-crash --initiators lowest -o"
     assert "In Raft, timers decide who notices" in succeed(*words.split(), str(tmp_path / "run")).stdout

@@ -21,8 +21,8 @@ def parts(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
     shared = {"nodes": [4, 3], "faults": "none", "engine": "simulate", "trials": 2}
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(get_engine("simulate"), "spread", map)  # no worker is worth its start
-        api.run(out=home / "a", algorithms="ring,bully", seed=1, **shared)
-        api.run(out=home / "b", algorithms="ring", seed=2, **shared)
+        api.run(profile="pipes", out=home / "a", algorithms="ring,bully", seed=1, **shared)
+        api.run(profile="pipes", out=home / "b", algorithms="ring", seed=2, **shared)
     return [home / "a", home / "b"]
 
 

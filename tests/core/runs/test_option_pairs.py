@@ -79,8 +79,9 @@ def test_a_list_of_detectors_takes_a_sweep_of_the_timeout() -> None:
         ("algorithms", str(DOCS / "programs" / "vote.py"), "ring"),
     ],
 )
-def test_the_command_that_started_a_run_resumes_it(option: str, same: str, other: str) -> None:
-    started = choose_settings(BASE | {option: same}, "")
-    check_resumed(started, BASE | {option: same}, None)
+@pytest.mark.parametrize("profile", [None, "pipes"])
+def test_the_command_that_started_a_run_resumes_it(profile: str | None, option: str, same: str, other: str) -> None:
+    started = choose_settings(BASE | {option: same}, profile or "")
+    check_resumed(started, BASE | {option: same}, profile)
     with pytest.raises(BadInputError):
-        check_resumed(started, BASE | {option: other}, None)
+        check_resumed(started, BASE | {option: other}, profile)

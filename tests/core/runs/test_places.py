@@ -30,7 +30,7 @@ def files(tmp_path, monkeypatch):
     TABLE.stack().rename_axis(["source", "target"]).rename("rtt_ms").to_csv("pairs.csv")
 
 
-def plan(profile="", **options):
+def plan(profile="pipes", **options):
     usual = {"algorithms": "raft", "engine": "simulate", "faults": "none", "trials": 1}
     return Schedule(choose_settings(format_options(usual | options), profile), {})[0].scenario
 

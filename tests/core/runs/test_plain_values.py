@@ -11,7 +11,7 @@ def plan(tmp_path, body, **options):
     path = tmp_path / "plain.py"
     path.write_text(f"from election_bench import Raft\nclass Mine(Raft):\n    {body}\n")
     usual = {"algorithms": f"{path}:Mine", "engine": "simulate", "faults": "none", "nodes": "3", "trials": "1"}
-    return Schedule(choose_settings(usual | options, ""), {})[0].scenario
+    return Schedule(choose_settings(usual | options, "pipes"), {})[0].scenario
 
 
 def test_an_assignment_below_the_class_is_its_default(tmp_path):

@@ -4,13 +4,15 @@ import shutil
 
 import pytest
 
+from algorithms import ALGORITHMS
 from bench.errors import BadInputError
+from bench.runs.options.measured_values import read_measured
 from bench.runs.options.profiles import PROFILES, read_profile
 from bench.runs.options.settings import choose_settings, make_settings
 from tests import ROOT
 
 LCR = f"{ROOT}/bench/docs/programs/lcr.py:LCR"
-CONDITIONS = ("algorithms", "latency", "delta", "detector", "first_election_heartbeats", "param")
+CONDITIONS = ("algorithms", "latency", "delta", "detector", "first_election_heartbeats", "measured_values", "gives_way")
 
 
 def list_cells(flags, profile="default"):
@@ -30,11 +32,14 @@ def test_all_profiles_of_algorithms_have_the_same_conditions(profile):
     assert {key: other[key] for key in CONDITIONS} == {key: default[key] for key in CONDITIONS}
 
 
-def test_a_grid_with_its_own_parameters_has_those_of_the_profile_too():
-    profile = read_profile("default")
-    *lacking, other_rafts = [{*profile["param"]} - {*grid.get("param", profile["param"])} for grid in profile["also"]]
-    assert not any(lacking)
-    assert other_rafts == {"raft.check_quorum=on", "raft.pre_vote=on"}
+def test_a_grid_with_its_own_parameters_has_the_other_measured_values_too():
+    lacking = set()
+    for name, _, fault, *_, own in list_cells({}):
+        node_class = ALGORITHMS[name]
+        defaults = {key: it.default for key, it in node_class.parameters.items()}
+        used = defaults | (own or {})
+        lacking |= {(fault, name, key) for key, text in read_measured(node_class).items() if used[key] != text}
+    assert lacking == {("cut:every", "raft", "check_quorum"), ("cut:every", "raft", "pre_vote")}
 
 
 @pytest.mark.parametrize("flags", [{"delta": "50ms"}, {"latency": "20ms"}, {"detector": "heartbeat:probe=all"}])

@@ -19,7 +19,7 @@ from tests.helpers.property_runs import BASE, CHANGING, EMPTIER, FITTEST, INFORM
 
 
 def list_scenarios(**options):
-    return [it.scenario for it in Schedule(choose_settings(BASE | options, ""), {})]
+    return [it.scenario for it in Schedule(choose_settings(BASE | options, "pipes"), {})]
 
 
 def make_scenario(algorithm, **given):
@@ -145,7 +145,7 @@ def test_a_property_matches_an_attribute_without_its_underscore():
 )
 def test_bad_input_is_refused(options, says):
     with pytest.raises(BadInputError, match=says):
-        choose_settings(BASE | options, "")
+        choose_settings(BASE | options, "pipes")
 
 
 def test_no_property_can_take_a_column_that_a_run_has(tmp_path):
@@ -169,7 +169,7 @@ def test_a_trial_replays_with_its_values(tmp_path):
 
 
 def test_a_run_resumes_only_with_its_values():
-    settings = choose_settings(BASE, "")
+    settings = choose_settings(BASE, "pipes")
     check_resumed(settings, {"properties": "battery=20.0,90,50"}, None)
     with pytest.raises(BadInputError, match="--property: it differs"):
         check_resumed(settings, {"properties": "battery=20/90/51"}, None)
@@ -182,6 +182,6 @@ def test_a_profile_gives_values(tmp_path):
 
 
 def test_a_trace_shows_the_values():
-    log, _ = run_one(BASE | {"algorithms": FITTEST})
+    log, _ = run_one(BASE | {"algorithms": FITTEST}, "pipes")
     assert log.scenario.properties == {"battery": (20, 90, 50)}
     assert "battery" in str(log.states)

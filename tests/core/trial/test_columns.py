@@ -364,7 +364,7 @@ def two_hosts_answer_a_probe_of_their_clocks() -> tuple[Columns, Columns]:
 
 @written
 def twelve_trials_run_in_six_rounds() -> tuple[Columns, Columns]:
-    settings = choose_settings({"algorithms": "ring", "nodes": "3", "faults": "none", "trials": 12}, "")
+    settings = choose_settings({"algorithms": "ring", "nodes": "3", "faults": "none", "trials": 12}, "pipes")
     return {"round": round_of(Schedule(settings, {}), 9)}, {"round": 9 // 2}
 
 

@@ -128,7 +128,7 @@ def test_a_fault_that_can_change_nothing_is_refused_or_named(tmp_path):
     with pytest.raises(BadInputError, match="leader-crash: nodes of Deaf have no link to some that may crash"):
         make_settings({**deaf, "faults": "leader-crash"}, "")
     assert make_settings({**deaf, "faults": "none"}, "")
-    words = ("run", "-a", "ring", "-n", "3", "-t", "2", "-e", "simulate", "--no-report", "-o")
+    words = ("run", "--profile", "pipes", "-a", "ring", "-n", "3", "-t", "2", "-e", "simulate", "--no-report", "-o")
     told = [bench(*words, str(tmp_path / loss), "-f", f"loss:{loss}").stderr for loss in ("0.00001", "0.3")]
     assert "loss:0.00001: loss affected no message in any trial" in told[0]
     assert "affected no message" not in told[1]

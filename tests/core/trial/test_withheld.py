@@ -70,7 +70,7 @@ def test_initiators_excuse_a_failure_only_after_a_second_fault(initiators, crash
 
 def test_run_says_why_and_passes(tmp_path):
     words = ("-a", STOLLER, "-n", "4", "--dead", "1", "-f", "none", "-t", "1", "-e", "simulate", "--no-report")
-    done = bench("run", *words, "-o", "run", cwd=tmp_path)
+    done = bench("run", "--profile", "pipes", *words, "-o", "run", cwd=tmp_path)
     assert "outside the model, because the failure detector never reported the nodes of --dead" in done.stderr
 
 
@@ -90,6 +90,6 @@ def test_conformance_says_what_it_does_not_check(check):
 
 def test_split_brain_after_a_false_suspicion_names_the_way_out(tmp_path):
     words = ("-a", ASYNCHRONOUS, "-n", "4", "-f", "false-suspicion", "-t", "1", "-e", "simulate", "--no-report")
-    done = bench("run", *words, "-o", "run", cwd=tmp_path, code=1)
+    done = bench("run", "--profile", "pipes", *words, "-o", "run", cwd=tmp_path, code=1)
     assert 'declares timing="synchronous"' in done.stderr
     assert list_timing_hints(ASYNCHRONOUS, 0) == list_timing_hints(STOLLER, 1) == []

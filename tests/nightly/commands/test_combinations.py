@@ -42,7 +42,7 @@ def test_every_algorithm_meets_every_fault_at_every_size(algorithm):
             refused |= fault == "write" and not uses_stable_storage(ALGORITHMS[algorithm])
             refused |= FAULTS[fault].needs_heartbeats and ALGORITHMS[algorithm].model.start == "all"
             with pytest.raises(BadInputError, match=r"^--\w+: [^\n]+$") if refused else nullcontext():
-                ends[run_one(options)[0].verdict] += 1
+                ends[run_one(options, "pipes")[0].verdict] += 1
     assert ends["elected"] > 0.8 * ends.total(), ends
 
 

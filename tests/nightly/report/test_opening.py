@@ -20,6 +20,7 @@ from tests.helpers.figures import draw_only, list_open, list_shown
 
 ISOLATED = "partition:leader-alone,for=900ms"
 SIMULATED = {"engine": "simulate", "detector": "heartbeat", "delta": "50ms", "latency": "5ms", "seed": 1}
+SIMULATED |= {"profile": "pipes"}
 
 
 @pytest.fixture(scope="module")

@@ -24,6 +24,7 @@ def pools(tmp_path_factory):
     for name, initiators in (("bully", "one"), ("chang_roberts", "all")):
         out = tmp_path_factory.mktemp(name) / "run"
         eb.run(
+            profile="pipes",
             algorithms=name,
             nodes="5,8,16,32",
             faults="none",

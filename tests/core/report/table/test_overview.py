@@ -91,7 +91,8 @@ def test_the_latency_names_the_wait_for_a_first_timeout(results):
 
 @pytest.mark.parametrize(("fault", "ring"), [("none", "Ring"), ("leader-crash", "Ring*")])
 def test_an_algorithm_that_the_suite_reran_has_a_mark(tmp_path, fault, ring):
-    run = api.run(algorithms="bully,ring", nodes=3, trials=1, faults=fault, engine="simulate", out=tmp_path / "r")
+    options = {"algorithms": "bully,ring", "nodes": 3, "trials": 1, "faults": fault, "engine": "simulate"}
+    run = api.run(profile="pipes", **options, out=tmp_path / "r")
     assert make_overview(run.textbook).grid.labels == ["Bully", ring]
     assert any(text.startswith("* Handles no failure") for text in list_remarks(run)) == ring.endswith("*")
 
@@ -152,12 +153,6 @@ def test_a_time_has_the_digits_that_its_links_allow(tmp_path, delay, seconds, te
     assert (
         read_row(make_overview(run.textbook).grid, "Bully")["First election, all nodes start: election latency"] == text
     )
-
-
-@pytest.mark.parametrize(("flags", "hints"), [("", 1), ("--profile default", 0), ("--profile=mine.toml", 0)])
-def test_only_a_run_without_a_profile_points_to_one(tmp_path, flags, hints):
-    run = run_of(tmp_path / "r", trials(), command=f"election-bench run -a bully {flags}")
-    assert sum("--profile default" in text for text in list_remarks(run)) == hints
 
 
 def test_a_crash_that_the_horizon_prevented_has_no_downtime(tmp_path):

@@ -50,6 +50,6 @@ def test_no_algorithm_always_follows_the_same_one_and_a_round_forks_each_size_on
 
 def test_a_run_stores_its_rounds_and_the_seed_of_its_order(tmp_path: Path) -> None:
     grid = ("-a", "ring", "-n", "3", "-f", "none", "-t", "12", "-s", "7", "--delta", "50ms")
-    bench("run", *grid, "--no-report", "-o", str(tmp_path / "run"))
+    bench("run", "--profile", "pipes", *grid, "--no-report", "-o", str(tmp_path / "run"))
     assert [row.round for row in read_rows(tmp_path / "run")] == sorted([*range(6)] * 2)
     assert read_manifest(tmp_path / "run").order == {"seed": 7, "rounds": 6}

@@ -3,7 +3,8 @@
 import pytest
 
 from bench.errors import BadInputError
-from bench.runs.options.settings import apply_profile, read_profile
+from bench.runs.options.profiles import read_profile
+from bench.runs.options.settings import apply_profile
 from bench.runs.options.stored_settings import check_resumed
 from bench.runs.plan.value_sweep import expand_faults
 from bench.runs.single_trial import single_trial_settings
@@ -41,7 +42,7 @@ def test_a_fault_is_repeated_for_each_value(short, long):
     ],
 )
 def test_each_value_gets_a_grid_and_the_run_resumes(option, text, field, values):
-    settings = apply_profile(SMALL | {option: text}, "")
+    settings = apply_profile(SMALL | {option: text}, "pipes")
     assert [getattr(grid, field) for grid in settings.grids] == values
     check_resumed(settings, {}, None)
 
@@ -59,7 +60,7 @@ def test_each_value_gets_a_grid_and_the_run_resumes(option, text, field, values)
 )
 def test_a_bad_sweep_is_refused(option, text, reason):
     with pytest.raises(BadInputError, match=f"^--{option}: .*{reason}"):
-        apply_profile(SMALL | {option: text}, "")
+        apply_profile(SMALL | {option: text}, "pipes")
 
 
 def test_a_single_trial_takes_no_sweep():

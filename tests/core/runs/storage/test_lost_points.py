@@ -20,7 +20,7 @@ from tests import ROOT
 def stored(tmp_path_factory):
     grid = {"algorithms": "chang_roberts", "nodes": 8, "faults": "leader-crash", "trials": 2}
     out = tmp_path_factory.mktemp("runs") / "run"
-    return api.run(**grid, engine="simulate", latency="5ms,5.001ms", delta="25ms", out=out).folder
+    return api.run(profile="pipes", **grid, engine="simulate", latency="5ms,5.001ms", delta="25ms", out=out).folder
 
 
 @pytest.fixture

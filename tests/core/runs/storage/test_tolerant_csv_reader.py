@@ -18,7 +18,7 @@ from tests.helpers.in_process import succeed
 def stored(tmp_path_factory):
     folder = tmp_path_factory.mktemp("runs") / "run"
     grid = ("-a", "chang_roberts", "-n", "4", "-f", "none,leader-crash", "-t", "2", "-e", "simulate")
-    succeed("run", *grid, "--no-report", "-o", str(folder))
+    succeed("run", "--profile", "pipes", *grid, "--no-report", "-o", str(folder))
     return folder
 
 

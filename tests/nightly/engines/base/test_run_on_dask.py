@@ -33,7 +33,8 @@ from tests.helpers.waiting import wait_until
 distributed = pytest.importorskip("distributed", reason="pip install 'election-bench[cluster]'")
 CLONE_NEWUTS = 0x04000000  # a host name of its own
 libc = ctypes.CDLL(None)
-GRID = ("run", "-a", "chang_roberts,bully", "-n", "8,24", "-t", "150", "-e", "simulate", "--no-report", "--json")
+RUN = ("run", "--profile", "pipes")
+GRID = (*RUN, "-a", "chang_roberts,bully", "-n", "8,24", "-t", "150", "-e", "simulate", "--no-report", "--json")
 ROWS = 1200
 RESULTS = ("trials.csv", "kinds.csv")
 
@@ -128,7 +129,7 @@ def test_a_file_of_the_user_reaches_the_workers_and_so_does_its_next_version(
     text, warned = (ROOT / "algorithms" / "ring" / "chang_roberts.py").read_text(), list[bool]()
 
     def count(name: str) -> int:
-        words = ("run", "-a", "mine.py:ChangRoberts", "-n", "5", "-f", "none", "-t", "1", "-e", "simulate", "--json")
+        words = (*RUN, "-a", "mine.py:ChangRoberts", "-n", "5", "-f", "none", "-t", "1", "-e", "simulate", "--json")
         done = bench(*words, "--no-report", "-o", name, "--cluster", machines.address, cwd=home)
         warned.append("sets of strings in another order" in done.stderr)
         return int(json.loads(done.stdout)["messages"])
@@ -149,7 +150,7 @@ def test_a_file_of_the_user_reaches_the_workers_and_so_does_its_next_version(
 def test_a_package_and_another_checkout_of_it_reach_the_workers(machines: Machines, tmp_path: Path) -> None:
     machines.add_worker("worker")
     caller = CALLER.format("from proj.common import copies")
-    words = ("run", "-a", "../old/proj/call.py,proj.call:Caller", "-n", "2", "-f", "none", "-t", "1", "-e", "simulate")
+    words = (*RUN, "-a", "../old/proj/call.py,proj.call:Caller", "-n", "2", "-f", "none", "-t", "1", "-e", "simulate")
     for now in (2, 30):
         for checkout, copies in (("old", 1), ("new", now)):
             common = f"def copies(): return {copies}"
@@ -162,7 +163,7 @@ def test_the_printed_command_starts_workers_with_our_hash_seed_and_no_open_port(
     machines: Machines, tmp_path: Path
 ) -> None:
     (tmp_path / "mine.py").write_text((ROOT / "algorithms" / "ring" / "chang_roberts.py").read_text())
-    words = ("run", "-a", "mine.py", "-n", "3", "-f", "none", "-t", "1", "-e", "simulate", "--no-report")
+    words = (*RUN, "-a", "mine.py", "-n", "3", "-f", "none", "-t", "1", "-e", "simulate", "--no-report")
     wrong = machines.add_worker("wrong", hashes="1")
     said = bench(*words, "--cluster", machines.address, cwd=tmp_path).stderr
     (command,) = re.findall(r"every interface\): (.*)", said)
@@ -222,7 +223,7 @@ def run_on_two_hosts(folder: Path) -> None:
         with distributed.Client(address) as client:
             client.wait_for_workers(2, timeout=60)
         grid = ("-a", "noting.py:Noting", "-n", "4,6,8,10", "-f", "none,leader-crash", "-t", "40", "--no-report")
-        bench("run", *grid, "-o", "run", "--cluster", address, cwd=folder)
+        bench(*RUN, *grid, "-o", "run", "--cluster", address, cwd=folder)
 
 
 def call_home(port: int) -> int:
@@ -294,7 +295,7 @@ def test_a_run_says_that_its_last_worker_is_lost(machines: Machines, tmp_path: P
     out = tmp_path / "run"
     said = tmp_path / "said"
     grid = ("-a", "chang_roberts", "-n", "2,3,4,5,6,7,8,9", "-f", "none,leader-crash", "-t", "25", "-e", engine)
-    words = (*COMMAND, "run", *grid, "--no-report", "--json", "-o", str(out), "--cluster", machines.address)
+    words = (*COMMAND, *RUN, *grid, "--no-report", "--json", "-o", str(out), "--cluster", machines.address)
     # The rows do not fit into the pipe, so the run cannot finish before they are read
     with said.open("w") as errors, ThreadPoolExecutor() as pool:
         run = subprocess.Popen(words, cwd=ROOT, stdout=subprocess.PIPE, stderr=errors)

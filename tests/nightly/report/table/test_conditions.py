@@ -65,10 +65,10 @@ def test_the_printed_conditions_repeat_the_run(tmp_path, seed):
     algorithm, fault, more = ELECTIONS[seed % len(ELECTIONS)]
     named = {"engine": "simulate", "algorithms": algorithm, "faults": fault, "nodes": 5, "trials": 3}
     options = {name: rng.choice(values) for name, values in (CONDITIONS | more).items()}
-    first = api.run(**named, **options, out=tmp_path / "first")
+    first = api.run(profile="pipes", **named, **options, out=tmp_path / "first")
     (sheet,) = list_sheets(first.textbook)
     printed = f"{sheet.sections[0].title}. {sheet.conditions}"
-    again = api.run(**named, **type_back(printed), out=tmp_path / "again")
+    again = api.run(profile="pipes", **named, **type_back(printed), out=tmp_path / "again")
     described = f"{options}: {printed}".replace("{", "").replace("}", "")
     pd.testing.assert_frame_equal(first.trials[RESULTS], again.trials[RESULTS], rtol=0, atol=2e-8, obj=described)
 
@@ -81,7 +81,8 @@ def test_the_printed_conditions_repeat_the_run(tmp_path, seed):
 def test_own_heartbeats_are_ranked_with_the_detector_and_keep_their_timeout(tmp_path, own, param):
     timing = {"detector": "heartbeat:probe=all", "delta": "50ms", "param": param}
     election = {"algorithms": ["ring", own], "faults": "leader-crash", "nodes": 4, "trials": 1}
-    (sheet,) = list_sheets(api.run(engine="simulate", **election, **timing, out=tmp_path / "run").textbook)
+    run = api.run(profile="pipes", engine="simulate", **election, **timing, out=tmp_path / "run")
+    (sheet,) = list_sheets(run.textbook)
     cells = sheet.sections[0].columns[FAILOVER].values()
     assert [(cell.detection.words, cell.caveat is Caveat.DETECTION) for cell in cells] == [
         ("heartbeats every 50 ms, timeout 250 ms, probe=all", False),
