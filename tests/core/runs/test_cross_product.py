@@ -36,7 +36,8 @@ def test_pipes_has_no_fixed_delta(options: dict[str, str]) -> None:
 def test_a_profile_runs_the_grids_that_apply_to_the_named_algorithm() -> None:
     schedule = Schedule(choose_settings({"algorithms": "sublinear"}, "default"), {})
     assert {it.scenario.detector for it in schedule.select("processes")} == {"perfect"}
-    assert "heartbeat:probe=all" in {it.detector for it in schedule.list_exclusions()}
+    assert "leader-crash" in {it.scenario.fault for it in schedule.select("processes")}
+    assert "pause:leader,for=700ms" in {it.fault for it in schedule.list_exclusions()}
 
 
 def test_real_systems_take_the_first_grid_of_a_profile_for_algorithms() -> None:

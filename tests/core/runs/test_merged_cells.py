@@ -12,7 +12,7 @@ from bench.report.data.load import load_results
 from bench.runs.merge import store_joined
 from bench.trial.row import SCHEMA
 from tests.helpers.fake_runs import make_trial, write_run
-from tests.helpers.stored_runs import STORED, copy_as_unedited
+from tests.helpers.stored_runs import STORED, copy_as_unedited, repeat_run
 from tests.helpers.written_runs import FAILED, SIMULATED
 
 pytestmark = pytest.mark.filterwarnings("ignore:left out")
@@ -98,7 +98,10 @@ def test_a_concerned_trial_of_one_older_run_sets_the_other_apart_too(tmp_path):
 
 
 def test_the_stored_runs_of_all_schemas_merge_into_whole_cells(tmp_path):
-    folders = [copy_as_unedited(stored, tmp_path / stored.name) for stored in STORED]
+    # Since schema 11, their command has other conditions unless it names `pipes`
+    older = STORED[:10]
+    folders = [copy_as_unedited(stored, tmp_path / stored.name) for stored in older]
+    folders.append(repeat_run(older[-1], tmp_path / "today"))
     cells = read_cells(merge(tmp_path / "merged", *folders))
     # Before schema 7, rows lack columns of today's, and so count as further trials: all of a cell, or none
     assert [(name, sorted(set(seeds))) for name, seeds in cells] == read_cells(folders[-1])

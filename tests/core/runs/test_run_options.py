@@ -22,7 +22,7 @@ def list_mismatches(options: dict[str, RunOption]) -> list[str]:
     places = {
         "the key {} of Options in bench/engines/base/options.py": (
             parsed,
-            Options.__annotations__.keys() - {"adapt_detector", "adds_loss"},
+            Options.__annotations__.keys() - {"adapt_detector", "adds_loss", "only"},
         ),
         "the field {} of Settings in bench/engines/base/interface.py": (
             parsed - {"param", "loss"},  # they become `parameters` and part of `faults`
