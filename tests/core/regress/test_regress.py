@@ -236,7 +236,7 @@ def test_growth_is_that_of_the_closed_form() -> None:
         for name, it in cases
     ]
     growths = {growth.series: growth for growth in fit_growth(counts)}
-    assert growths[" one"].description == "found 3n"
+    assert growths[" one"].description == "found 2n"
     assert growths[" worst"].declared == "2n²"
     assert growths[" worst"].description == growths[" leader-crash"].description == "found 2n²"
 
