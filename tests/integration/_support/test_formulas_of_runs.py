@@ -20,7 +20,14 @@ UNSEEN_SIZES = (6, 7, 33, 100, 1000)
 )
 def test_the_counts_of_built_in_algorithms_give_their_theorems(tmp_path, options, names):
     run = api.run(
-        algorithms=names, nodes=SIZES, engine="simulate", faults="none", trials=1, out=tmp_path / "run", **options
+        profile="pipes",
+        algorithms=names,
+        nodes=SIZES,
+        engine="simulate",
+        faults="none",
+        trials=1,
+        out=tmp_path / "run",
+        **options,
     )
     for name in names.split(","):
         trials = run.trials[run.trials["algorithm"] == name]

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from bench.errors import BadInputError
-from bench.runs.options.settings import read_profile
+from bench.runs.options.profiles import read_profile
 from bench.trial.network.latency import read_matrix
 
 

@@ -19,7 +19,7 @@ def test_faults_begin_with_examples_that_run_and_end_with_those_of_real_systems(
     print_catalogue("faults")
     examples = [line.split()[1] for line in capsys.readouterr().out.splitlines()[1:7]]
     options = ["-a", "raft", "-n", "3", "-t", "1", "-e", "simulate", "--delta", "50ms", "--no-report"]
-    bench("run", *options, "-f", ",".join(examples), "-o", str(tmp_path / "run"))
+    bench("run", "--profile", "pipes", *options, "-f", ",".join(examples), "-o", str(tmp_path / "run"))
     print_catalogue("faults", as_json=True)
     is_only_real = ["algorithms" not in it["applies_to"] for it in json.loads(capsys.readouterr().out)]
     assert is_only_real == sorted(is_only_real)

@@ -46,7 +46,8 @@ def test_an_algorithm_by_file_finds_its_neighbours_and_can_be_pickled(tmp_path: 
     assert pickle.loads(pickle.dumps(own)) is own
 
 
-SMALL = ("run", "-a", "chang_roberts,lamport", "-n", "3,5", "-t", "2", "--delta", "50ms", "--no-report")
+SMALL = ("run", "--profile", "pipes", "-a", "chang_roberts,lamport", "-n", "3,5", "-t", "2")
+SMALL += ("--delta", "50ms", "--no-report")
 
 
 def test_a_run_leaves_its_rows(tmp_path: Path) -> None:
@@ -71,7 +72,7 @@ def test_a_run_leaves_its_rows(tmp_path: Path) -> None:
 
 
 def test_a_run_can_be_repeated_from_its_seed(tmp_path: Path) -> None:
-    words = "run -a randomized,bully -n 5 -t 3 -f none --delta 50ms --no-report -o"
+    words = "run --profile pipes -a randomized,bully -n 5 -t 3 -f none --delta 50ms --no-report -o"
     for name in ("one", "two"):
         bench(*words.split(), str(tmp_path / name))
     same = ("ids", "seed", "leader", "messages", "bytes")
@@ -122,7 +123,7 @@ def test_a_run_ends_cleanly_on_a_signal_and_can_be_finished(
     tmp_path: Path, engine: str, ending: signal.Signals
 ) -> None:
     out = tmp_path / "run"
-    words = [*COMMAND, "run", *RUNS[engine], "--no-report", "-o", str(out)]
+    words = [*COMMAND, "run", "--profile", "pipes", *RUNS[engine], "--no-report", "-o", str(out)]
     process = subprocess.Popen(words, cwd=ROOT, stderr=subprocess.PIPE, text=True, preexec_fn=heed_signals)
     wait_until(lambda: (out / "trials.csv").exists() and rows(out), "the first row")
     family = wait_until(lambda: psutil.Process(process.pid).children(recursive=True), "a child process")
@@ -141,7 +142,7 @@ def test_a_run_ends_cleanly_on_a_signal_and_can_be_finished(
 
 @parametrize("closed", ["<&- >&- 2>&-"], nightly=["<&-", ">&-", "2>&-"])
 def test_the_command_works_with_closed_streams(tmp_path: Path, closed: str) -> None:
-    words = f"run -a ring -n 3 -t 1 -f none --delta 50ms --no-report -o {tmp_path / 'run'} {closed}"
+    words = f"run --profile pipes -a ring -n 3 -t 1 -f none --delta 50ms --no-report -o {tmp_path / 'run'} {closed}"
     assert (
         subprocess.run(f"{shlex.quote(sys.executable)} -m bench {words}", shell=True, cwd=ROOT, timeout=60).returncode
         == 0
@@ -178,7 +179,7 @@ BAD = [
     (("--param", "victory"), "--param: 'victory' is not of the form algorithm.name=value"),
     (
         ("--profile", "fastest"),
-        "--profile: no built-in profile 'fastest'; choose from default, families, faults, full, quick",
+        "--profile: no built-in profile 'fastest'; choose from default, families, faults, full, pipes, quick",
     ),
     (("-n", "60000"), "--nodes: "),
     (("-n", "4,5000000"), "--nodes: 5,000,000 nodes are too many"),
@@ -294,13 +295,16 @@ def test_a_broken_profile_is_refused(tmp_path: Path) -> None:
 def test_an_algorithm_of_ones_own_runs_from_its_directory(tmp_path: Path) -> None:
     source = (ROOT / "algorithms" / "ring" / "chang_roberts.py").read_text()
     (tmp_path / "own.py").write_text(source.replace("class ChangRoberts", "class Mine"))
-    bench(*["run", "-a", "own:Mine", "-n", "4", "-t", "2", "--delta", "50ms", "--no-report", "-o", "run"], cwd=tmp_path)
+    words = "run --profile pipes -a own:Mine -n 4 -t 2 --delta 50ms --no-report -o run"
+    bench(*words.split(), cwd=tmp_path)
     assert {row["verdict"] for row in rows(tmp_path / "run")} == {"elected"}
 
 
 def test_an_algorithm_that_raises_is_named_and_the_rest_goes_on(tmp_path: Path) -> None:
     words = (
         "run",
+        "--profile",
+        "pipes",
         "-a",
         "tests.helpers.nodes:Raises,ring",
         "-n",
@@ -324,6 +328,8 @@ def test_a_stored_trial_can_be_replayed(tmp_path: Path) -> None:
     out = str(tmp_path / "run")
     words = (
         "run",
+        "--profile",
+        "pipes",
         "-a",
         "chang_roberts",
         "-n",
@@ -361,6 +367,8 @@ def test_loss_and_latency_go_with_every_fault(tmp_path: Path) -> None:
     out = tmp_path / "run"
     words = (
         "run",
+        "--profile",
+        "pipes",
         "-a",
         "ring",
         "-n",
@@ -404,7 +412,7 @@ def test_an_algorithm_beside_the_suite_itself_is_found() -> None:
 
 @pytest.mark.nightly
 def test_a_simulation_goes_on_if_the_system_kills_a_worker(tmp_path: Path) -> None:
-    words = ("run", *RUNS["simulate"], "--no-report", "-o")
+    words = ("run", "--profile", "pipes", *RUNS["simulate"], "--no-report", "-o")
     bench(*words, str(tmp_path / "undisturbed"))
     process = subprocess.Popen([*COMMAND, *words, str(tmp_path / "run")], cwd=ROOT, stderr=subprocess.DEVNULL)
 
@@ -447,6 +455,8 @@ def test_a_trial_in_which_somebody_else_kills_a_node_runs_again(tmp_path: Path) 
     out = tmp_path / "run"
     words = (
         "run",
+        "--profile",
+        "pipes",
         "-a",
         "zookeeper_fle",
         "-n",
@@ -482,6 +492,8 @@ def test_the_command_works_whatever_its_directory_holds(tmp_path: Path) -> None:
     for engine in ("processes", "simulate"):
         words = (
             "run",
+            "--profile",
+            "pipes",
             "-a",
             "ring",
             "-n",
@@ -504,7 +516,12 @@ def test_the_command_works_whatever_its_directory_holds(tmp_path: Path) -> None:
 
 @pytest.mark.nightly
 @pytest.mark.parametrize(
-    "words", ["list", "verify -a ring -n 2,3", "run -a ring -n 3 -t 99 --delta 50ms --json --no-report -o {}/run"]
+    "words",
+    [
+        "list",
+        "verify -a ring -n 2,3",
+        "run --profile pipes -a ring -n 3 -t 99 --delta 50ms --json --no-report -o {}/run",
+    ],
 )
 def test_a_reader_that_goes_away_ends_the_command_by_sigpipe(tmp_path: Path, words: str) -> None:
     command = [*COMMAND, *words.format(tmp_path).split()]

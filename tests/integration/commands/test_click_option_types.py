@@ -13,7 +13,8 @@ from bench import api as notebook
 from bench._support.text_files import expand_home
 from bench.cli import cli
 from bench.errors import BadInputError
-from bench.runs.options.settings import make_settings, read_profile
+from bench.runs.options.profiles import read_profile
+from bench.runs.options.settings import make_settings
 from bench.runs.plan.trial_numbering import Schedule
 from bench.trial.network.latency import seconds
 from tests import ROOT

@@ -7,7 +7,7 @@ import click
 import pytest
 
 from bench.cli import cli
-from bench.engines.base.interface import Settings
+from bench.runs.options.settings import choose_settings
 from tests.helpers.commands import bench
 
 
@@ -52,6 +52,6 @@ def test_defaults_are_shown(name: str) -> None:
 
 def test_the_defaults_that_run_shows_are_those_of_its_settings() -> None:
     shown = {option.name: text for option, _, text in list_help_records("run")}
-    usual = Settings(algorithms=(), nodes=())
-    for name in ("engine", "seed", "ids", "initiators", "topology", "detector", "horizon"):
+    usual = choose_settings({"algorithms": "raft", "faults": "leader-crash"}, "")
+    for name in ("engine", "seed", "ids", "initiators", "topology", "detector", "horizon", "delta", "latency", "clock"):
         assert f"[default: {getattr(usual, name)}]" in shown[name]

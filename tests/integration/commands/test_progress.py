@@ -24,7 +24,7 @@ from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
 from tests.helpers.in_process import succeed
 
-RUN = ("run", "-a", "bully,chang_roberts", "-n", "3,6", "-t", "3", "-e", "simulate", "-o")
+RUN = ("run", "--profile", "pipes", "-a", "bully,chang_roberts", "-n", "3,6", "-t", "3", "-e", "simulate", "-o")
 SUMMARY = (
     r"rows: .*\none trial: (election-bench|\S+ -m bench) trace .* 0 -o trial\.svg \(trials with stored events: \d\)\n"
 )
@@ -131,8 +131,8 @@ def test_a_piped_summary_has_no_trailing_blanks(tmp_path: Path) -> None:
 def test_on_a_terminal_a_bar_keeps_to_its_line(tmp_path: Path) -> None:
     ours, theirs = pty.openpty()
     fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("HHHH", 40, 100, 0, 0))
-    grid = ("run", "-a", "bully", "-n", "3", "-t", "10", "-f", "leader-crash", "--delta", "50ms", "--no-report")
-    words = (*COMMAND, *grid, "-o", str(tmp_path / "run"))
+    grid = "run --profile pipes -a bully -n 3 -t 10 -f leader-crash --delta 50ms --no-report"
+    words = (*COMMAND, *grid.split(), "-o", str(tmp_path / "run"))
     process = subprocess.Popen(words, cwd=ROOT, stdout=theirs, stderr=theirs, env={**os.environ, "TERM": "xterm"})
     os.close(theirs)
     output = b""

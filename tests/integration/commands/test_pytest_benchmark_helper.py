@@ -15,11 +15,12 @@ from election_bench import benchmark_election
 
 from tests import ROOT
 
+ON_PIPES = {"profile": "pipes", "engine": "simulate"}
 SIMULATED = """
 from election_bench import benchmark_election
 
 def test_ring(benchmark):
-    options = dict(engine="simulate", latency="{latency}", ids="ascending", trials=4)
+    options = dict(profile="pipes", engine="simulate", latency="{latency}", ids="ascending", trials=4)
     benchmark_election(benchmark, "lelann", nodes=8, **options)
 """
 
@@ -34,7 +35,7 @@ def test_a_round_lasts_until_all_nodes_agree() -> None:
             times.append(benchmark._timer() - began)
 
     benchmark = SimpleNamespace(disabled=False, extra_info={}, pedantic=run_rounds)
-    benchmark_election(benchmark, "lelann", nodes=8, engine="simulate", latency="1ms", ids="ascending", trials=2)
+    benchmark_election(benchmark, "lelann", nodes=8, latency="1ms", ids="ascending", trials=2, **ON_PIPES)
     assert times == pytest.approx([0.008, 0.008]), "all know the leader after 8 hops"
     assert benchmark.extra_info["messages"] == 8 * 8 + 8
 
@@ -48,7 +49,7 @@ def test_an_election_with_two_leaders_fails_the_test() -> None:
 def record(algorithm: str, **options: object) -> list[float]:
     """Return the times that the helper gives the fixture."""
     with patch("bench.commands.pytest_benchmark_helper.record_times") as record_times:
-        benchmark_election(SimpleNamespace(disabled=False, extra_info={}), algorithm, engine="simulate", **options)
+        benchmark_election(SimpleNamespace(disabled=False, extra_info={}), algorithm, **ON_PIPES, **options)
     return record_times.call_args.args[1] if record_times.called else []
 
 

@@ -83,7 +83,7 @@ signal.signal(signal.SIGCHLD, {handler})
 names = ("SIGINT", "SIGTERM", "SIGHUP", "SIGCHLD", "SIGPIPE")
 before = [signal.getsignal(getattr(signal, name)) for name in names], os.getcwd(), sys.stdout, sys.stderr
 for number, engine in enumerate(("processes", "simulate")):
-    options = dict(algorithms="bully", nodes=4, faults="none", trials=3, delta="50ms")
+    options = dict(profile="pipes", algorithms="bully", nodes=4, faults="none", trials=3, delta="50ms")
     found = election_bench.run(**options, engine=engine, out=f"{{number}}")
     print(len(found.trials))
 after = [signal.getsignal(getattr(signal, name)) for name in names], os.getcwd(), sys.stdout, sys.stderr
@@ -103,6 +103,8 @@ def test_a_program_may_ignore_or_collect_its_children_and_stays_as_it_is(tmp_pat
 def test_a_command_works_below_a_program_that_ignores_its_children(tmp_path):
     run = (
         "run",
+        "--profile",
+        "pipes",
         "-a",
         "bully",
         "-n",

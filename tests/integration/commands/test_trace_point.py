@@ -23,7 +23,7 @@ def run(tmp_path_factory):
     folder = tmp_path_factory.mktemp("points") / "run"
     faults = "none,leader-crash,pause:leader,for=700ms"
     options = {"latency": "10ms,20ms", "delta": "50ms", "param": "raft.pre_vote=off,on", "engine": "simulate"}
-    return api.run(algorithms="ring,raft", nodes="3,8", faults=faults, trials=9, out=folder, **options)
+    return api.run(profile="pipes", algorithms="ring,raft", nodes="3,8", faults=faults, trials=9, out=folder, **options)
 
 
 def select(run, algorithm, n, latency, parameters=""):
@@ -108,6 +108,8 @@ def test_the_code_of_a_user_is_loaded_only_to_repeat_a_trial_and_only_if_it_is_n
     with chdir(tmp_path):
         succeed(
             "run",
+            "--profile",
+            "pipes",
             "-e",
             "simulate",
             "-a",

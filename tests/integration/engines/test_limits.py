@@ -76,7 +76,7 @@ def test_a_record_that_is_half_written_leaves_the_one_before():
 
 def test_a_run_names_the_limit_on_a_record(tmp_path):
     options = f"-a {SAVING},bully -n 3 -f none -t 2 --delta 1s --param {SAVING}.size=600000 --no-report"
-    done = bench("run", *options.split(), "-o", str(tmp_path / "run"))
+    done = bench("run", "--profile", "pipes", *options.split(), "-o", str(tmp_path / "run"))
     assert "2 trials are invalid, beyond a limit of the suite: a saved record has 600,0" in done.stderr
     assert "raised" not in done.stderr
 
@@ -251,7 +251,7 @@ def test_500_nodes_survive_a_leader_crash(algorithm, tmp_path):
 @pytest.mark.parametrize("engine", ["simulate", "processes --clock virtual"])
 def test_a_storm_is_stopped_by_a_named_guard_and_has_no_finite_downtime(engine, tmp_path):
     options = f"-e {engine} -a {MULTIPLYING} -n 3 -f none -t 1 --latency 20ms"
-    done = bench("run", *options.split(), "-o", str(tmp_path / "run"), code=1)
+    done = bench("run", "--profile", "pipes", *options.split(), "-o", str(tmp_path / "run"), code=1)
     (row,) = load_results(tmp_path / "run").trials.itertuples()
     assert (row.broken, row.downtime_s) == (True, math.inf)
     assert "messages multiply forever" in done.stderr

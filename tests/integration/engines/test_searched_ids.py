@@ -32,7 +32,9 @@ def test_an_undeclared_case_is_searched(algorithm: str, fault: str, options: dic
 
 def test_a_run_says_whose_worst_case_was_searched(tmp_path: Path) -> None:
     options = {"nodes": 4, "faults": "none", "ids": "worst", "engine": "simulate", "trials": 20}
-    results = api.run(algorithms="chang_roberts,hirschberg_sinclair,raft", out=tmp_path / "run", **options)
+    results = api.run(
+        profile="pipes", algorithms="chang_roberts,hirschberg_sinclair,raft", out=tmp_path / "run", **options
+    )
     searched, chance = describe_searches(results)
     assert searched.startswith("Hirschberg–Sinclair, Raft: the worst ids found")
     assert chance.startswith("Raft: chance also decides the messages, so this is no worst case")
@@ -41,7 +43,7 @@ def test_a_run_says_whose_worst_case_was_searched(tmp_path: Path) -> None:
 @pytest.mark.parametrize("ids", ["best", "worst"])
 def test_searched_trials_share_their_ids_but_not_their_luck(tmp_path: Path, ids: str) -> None:
     options = {"algorithms": "raft", "nodes": 4, "faults": "leader-crash", "engine": "simulate", "trials": 20}
-    results = api.run(ids=ids, out=tmp_path / "run", **options)
+    results = api.run(profile="pipes", ids=ids, out=tmp_path / "run", **options)
     assert results.trials[["ids", "seed", "failover_s"]].nunique().tolist() == [1, 20, 20]
     reader = TrialReader(read_manifest(results.folder))
     assert not any(reader.read_row(row).has_searched_seed for row in read_rows(results.folder))
@@ -49,6 +51,7 @@ def test_searched_trials_share_their_ids_but_not_their_luck(tmp_path: Path, ids:
 
 def test_a_run_of_both_cases_tabulates_each_by_size(tmp_path: Path) -> None:
     results = api.run(
+        profile="pipes",
         algorithms="bully",
         nodes=[5, 10],
         faults="leader-crash",

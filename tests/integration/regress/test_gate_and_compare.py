@@ -40,7 +40,7 @@ FOLDERS = count()
 
 def run_mine(faults=FAULTS, trials=40):
     options = {"nodes": 5, "faults": faults, "trials": trials, "seed": 1, "delta": "1ms", "engine": "simulate"}
-    return eb.run(algorithms="mine.py", **options, out=Path(f"run{next(FOLDERS)}"))
+    return eb.run(profile="pipes", algorithms="mine.py", **options, out=Path(f"run{next(FOLDERS)}"))
 
 
 @pytest.mark.parametrize(("source", "older", "newer", "verdict"), CASES)

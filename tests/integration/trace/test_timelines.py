@@ -10,7 +10,7 @@ from tests.helpers.in_process import succeed
 from tests.helpers.traces import simulated
 
 TIMELINE = "cut:0/1,for=30ms+loss:0.5,on=2-to-3,at=5ms,for=10ms+crash:4,for=9ms+crash:4,at=5ms,for=9ms"
-TRACE = ("trace", "-a", "raft", "-n", "5", "--ids", "ascending", "-e", "simulate", "-f", TIMELINE)
+TRACE = ("trace", "--profile", "pipes", "-a", "raft", "-n", "5", "--ids", "ascending", "-e", "simulate", "-f", TIMELINE)
 
 
 def test_a_trace_names_the_links():

@@ -135,11 +135,13 @@ def test_a_run_keeps_the_events_that_are_shown_and_every_violation(tmp_path: Pat
         "5,3",
         "-t",
         "2",
+        "-f",
+        "none",
         "--delta",
         "50ms",
         "--no-report",
     )
-    bench("run", *words, "-f", "none", "-e", engine_name, "-o", str(out), code=1)
+    bench("run", "--profile", "pipes", *words, "-e", engine_name, "-o", str(out), code=1)
     kept = {trial: read_events(out, trial) for trial in stored_events(out)}
     logs = [(log.scenario.algorithm, log.scenario.n) for _, log in sorted(kept.items())]
     two = "tests.helpers.nodes:TwoLeaders"
@@ -149,7 +151,7 @@ def test_a_run_keeps_the_events_that_are_shown_and_every_violation(tmp_path: Pat
     assert {log.violations for log in kept.values() if log.scenario.algorithm == two} != {0}
     before = {path.name: path.read_bytes() for path in (out / "events").iterdir()}
     if engine_name == "simulate":
-        bench("run", *words, "-f", "none", "-e", engine_name, "-o", str(tmp_path / "again" / "run"), code=1)
+        bench("run", "--profile", "pipes", *words, "-e", engine_name, "-o", str(tmp_path / "again" / "run"), code=1)
         again = {path.name: path.read_bytes() for path in (tmp_path / "again" / "run" / "events").iterdir()}
         assert again == before
         return
@@ -173,8 +175,8 @@ def test_a_node_without_a_leader_elects_nobody() -> None:
 def test_the_command_runs_a_trial_or_reads_one(tmp_path: Path) -> None:
     words = ("-a", "chang_roberts", "-n", "3", "-f", "leader-crash", "-e", "simulate")
     out = tmp_path / "run"
-    bench("run", *words, "-t", "2", "--no-report", "-o", str(out))
-    assert format_trace(read_events(out, 0)) == bench("trace", *words).stdout
+    bench("run", "--profile", "pipes", *words, "-t", "2", "--no-report", "-o", str(out))
+    assert format_trace(read_events(out, 0)) == bench("trace", "--profile", "pipes", *words).stdout
     for suffix, head in ((".svg", b"<?xml"), (".png", b"\x89PNG"), (".json", b'{"trace'), (".log", b"(?<host>")):
         file = tmp_path / f"trial{suffix}"
         show(read_events(out, 0), file)

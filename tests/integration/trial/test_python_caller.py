@@ -51,7 +51,9 @@ def call(tmp_path, monkeypatch):
 
 
 def count(algorithm, engine="simulate", **more):
-    run = api.run(algorithms=algorithm, nodes=2, faults="none", trials=1, engine=engine, delta="50ms", **more)
+    run = api.run(
+        profile="pipes", algorithms=algorithm, nodes=2, faults="none", trials=1, engine=engine, delta="50ms", **more
+    )
     return int(run.trials["messages"].max())
 
 
@@ -142,6 +144,8 @@ def test_pairs_in_a_bare_list_run_with_one_warning(call, tmp_path, engine, fault
     edit(tmp_path, "    id: int", "    id: int\n    path: list")
     edit(tmp_path, "Call(self.id)", "Call(self.id, [(self.id, 0)])")
     with pytest.warns(ElectionBenchWarning, match=r"Call\.path: \[\(\d, 0\)\] arrives as") as said:
-        run = api.run(algorithms="lab/call.py", nodes="3,4", faults=faults, trials=2, engine=engine, delta="50ms")
+        run = api.run(
+            profile="pipes", algorithms="lab/call.py", nodes="3,4", faults=faults, trials=2, engine=engine, delta="50ms"
+        )
     assert len(said) == 1
     assert set(run.trials["verdict"]) == {"elected"}

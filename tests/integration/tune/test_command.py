@@ -79,7 +79,7 @@ def test_the_text_gives_options_that_run_accepts(tmp_path, algorithm, setting):
     words = f"-a {algorithm} -n 3 -t 5 --pauses none --timeouts 200ms --observe 1s --no-report"
     text = " ".join(bench("tune", *words.split(), cwd=tmp_path).stdout.split())
     options = text.partition("As options of run: ")[2].partition(". ")[0]
-    assert options.startswith(f"-a {algorithm} {setting}")
+    assert options.startswith(f"--profile pipes -a {algorithm} {setting}")
     bench("run", *shlex.split(options), *["--engine", "simulate", "-n", "3", "-t", "1", "--no-report"], cwd=tmp_path)
 
 

@@ -186,7 +186,9 @@ def test_a_grantor_that_forgets_its_promise_fails_and_replays(forgetful: str, tm
 
 def test_a_restart_of_a_follower_does_not_make_a_cut_too_short(tmp_path: Path) -> None:
     fault = "cut:leader-f1,for=60ms+crash:f2,at=20ms,for=1ms"
-    run = eb.run(algorithms=LEASE, engine="simulate", nodes=3, trials=4, faults=fault, out=tmp_path / "run")
+    run = eb.run(
+        profile="pipes", algorithms=LEASE, engine="simulate", nodes=3, trials=4, faults=fault, out=tmp_path / "run"
+    )
     assert "not tested" not in set(run.trials["outcome"])
 
 

@@ -30,6 +30,7 @@ from tests.helpers.waiting import wait_until
 pytest.importorskip("distributed", reason="pip install 'election-bench[cluster]'")
 HOSTS = ("127.0.0.1", "127.0.0.2")
 NODES = "tests.helpers.nodes"
+RUN = ("run", "--profile", "pipes")
 
 
 @pytest.fixture(scope="module")
@@ -97,12 +98,12 @@ def check_timeline(address):
 def check_virtual_clock(address, out):
     """Each host runs whole trials. Their links are so slow that only a virtual clock gets to the end."""
     grid = ("-a", "bully", "-n", "3", "-f", "none,leader-crash", "-t", "1", "--latency", "1h", "--clock", "virtual")
-    bench("run", "--cluster", address, *grid, "--no-report", "-o", str(out))
+    bench(*RUN, "--cluster", address, *grid, "--no-report", "-o", str(out))
     assert [(row["option_clock"], row["verdict"]) for row in rows(out)] == [("virtual", "elected")] * 2
 
 
 def check_lost_host(address, workers, out):
-    words = ("run", "--cluster", address, "--no-report", "-o", str(out))
+    words = (*RUN, "--cluster", address, "--no-report", "-o", str(out))
     grid = ("-e", "hosts", "-a", "chang_roberts", "-n", "3", "-f", "none", "-t", "40")
     with begun(*words, *grid) as run:
         run_process = psutil.Process(run.pid)
@@ -139,7 +140,7 @@ def test_elections_span_two_hosts_and_a_run_survives_the_loss_of_one(cluster, tm
     check_lost_host(address, workers, tmp_path / "run")
 
     projected = ("-e", "simulate", "--cores", "each", "--costs", str(tmp_path / "run"), "-n", "50", "-t", "1")
-    bench("run", "-a", "chang_roberts", "-f", "none", *projected, "--no-report", "-o", str(tmp_path / "fifty"))
+    bench(*RUN, "-a", "chang_roberts", "-f", "none", *projected, "--no-report", "-o", str(tmp_path / "fifty"))
     (fitted,) = json.loads((tmp_path / "fifty" / "manifest.json").read_text())["cpu_costs"]
     assert sum(fitted["costs"].values()) > 0
     assert fitted["costs"]["tcp_send_s"] == 0, "the measured costs include TCP"
@@ -171,7 +172,7 @@ def test_clocks_drift_across_hosts(cluster):
 @pytest.mark.nightly
 def test_hosts_serve_one_run_and_end_their_nodes_when_it_is_killed(cluster, tmp_path):
     address, workers = cluster
-    words = ("run", "-e", "hosts", "--cluster", address, "-a", "raft", "-n", "3", "-t", "500")
+    words = (*RUN, "-e", "hosts", "--cluster", address, "-a", "raft", "-n", "3", "-t", "500")
     with begun(*words, "-o", str(tmp_path / "first")):
         assert "in use by another run" in bench(*words, "-o", str(tmp_path / "second"), code=3).stderr
         nodes = [node for worker in workers for node in worker.children(recursive=True)]
@@ -184,7 +185,7 @@ def test_hosts_serve_one_run_and_end_their_nodes_when_it_is_killed(cluster, tmp_
 def test_a_users_file_runs_and_a_handler_that_hangs_is_named(cluster, tmp_path):
     address, _ = cluster
     (tmp_path / "mine.py").write_text((ROOT / "algorithms" / "ring" / "chang_roberts.py").read_text())
-    words = ("run", "-e", "hosts", "--cluster", address, "-n", "3", "-f", "none", "-t", "1", "--no-report")
+    words = (*RUN, "-e", "hosts", "--cluster", address, "-n", "3", "-f", "none", "-t", "1", "--no-report")
     bench(*words, "-a", "mine.py", "-o", "run", cwd=tmp_path)
     assert [row["verdict"] for row in rows(tmp_path / "run")] == ["elected"]
     said = bench(*words, "-a", f"{NODES}:Hangs", "-o", str(tmp_path / "hangs"), code=2).stderr
@@ -199,7 +200,7 @@ def test_a_library_that_the_hosts_lack_is_named_before_anything_is_written(clust
     home.mkdir()
     source = (ROOT / "algorithms" / "ring" / "chang_roberts.py").read_text()
     (home / "mine.py").write_text(f"import only_here\n{source}")
-    words = ("run", "-e", "hosts", "--cluster", cluster[0], "-a", "mine.py", "-n", "3", "-o", "run")
+    words = (*RUN, "-e", "hosts", "--cluster", cluster[0], "-a", "mine.py", "-n", "3", "-o", "run")
     environment = os.environ | {"PYTHONPATH": f"{ROOT}:{tmp_path / 'site-packages'}"}
     done = subprocess.run([*COMMAND, *words], cwd=home, env=environment, capture_output=True, text=True)
     assert (done.returncode, "only_here" in done.stderr, (home / "run").exists()) == (2, True, False)
@@ -220,7 +221,7 @@ def test_a_late_host_is_used_and_a_dead_scheduler_is_named(tmp_path):
                 await_workers(tmp_path, ["late"])
                 assert not waiting.done()
             waiting.result(60)
-        words = ("run", "-e", "hosts", "--cluster", machines.address, "-a", "bully", "-n", "3", "-t", "9000")
+        words = (*RUN, "-e", "hosts", "--cluster", machines.address, "-a", "bully", "-n", "3", "-t", "9000")
         with begun(*words, "-o", str(tmp_path / "run")) as run:
             machines.scheduler.kill()
             _, said = run.communicate(timeout=120)
@@ -236,7 +237,7 @@ def test_a_graph_reaches_other_machines_without_its_file(cluster, tmp_path, engi
     words = ["-a", "flood_max,bully", "--topology", "line.csv", "--ids", "ascending", "-f", "none", "-t", "1"]
     words += ["-e", engine, "--delta", "500ms", "--cluster", address, "--no-report", "-o", "run", "--json"]
     flood_max, bully = sorted(
-        map(json.loads, bench("run", *words, cwd=tmp_path).stdout.splitlines()), key=lambda it: it["trial"]
+        map(json.loads, bench(*RUN, *words, cwd=tmp_path).stdout.splitlines()), key=lambda it: it["trial"]
     )
     assert flood_max["leader_distance_s"] == bully["leader_distance_s"] == pytest.approx(0.035)
     assert bully["max_hop_s"] > 0.035  # only the path from a to c takes more
@@ -248,14 +249,14 @@ def test_node_properties_reach_other_machines(cluster, tmp_path, engine):
     address, _ = cluster
     words = ["-a", "tests.helpers.fittest:Informed,bully", "-n", "3", "--ids", "ascending", "-f", "none", "-t", "1"]
     words += ["-e", engine, "--delta", "200ms", "--cluster", address, "--no-report", "-o", str(tmp_path / "run")]
-    printed = bench("run", *words, "--property", "battery=20/90/50", "--json").stdout
+    printed = bench(*RUN, *words, "--property", "battery=20/90/50", "--json").stdout
     assert sorted(json.loads(line)["leader_battery"] for line in printed.splitlines()) == [50, 90]
 
 
 def test_the_median_trials_have_critical_paths(cluster, tmp_path):
     address, _ = cluster
     cells = ("-a", "raft", "-n", "3,4", "-f", "none,leader-crash", "-t", "2", "--delta", "100ms")
-    bench("run", "-e", "hosts", "--cluster", address, *cells, "--no-report", "-o", str(tmp_path / "run"))
+    bench(*RUN, "-e", "hosts", "--cluster", address, *cells, "--no-report", "-o", str(tmp_path / "run"))
     stored = {row.trial: row for row in read_rows(tmp_path / "run")}
     logs = [read_events(tmp_path / "run", trial) for trial in stored_events(tmp_path / "run")]
     assert sum(log.scenario.n == 4 for log in logs) == 2

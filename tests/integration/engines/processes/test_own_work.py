@@ -81,7 +81,7 @@ def test_handlers_that_wait_for_a_core_do_not_hang(name):
 def test_no_trial_gets_the_cold_processes_that_another_algorithm_leaves(clock, tmp_path):
     algorithms = [f"{COSTLY}:Hungry", f"{COSTLY}:SlowAtFirst"]
     options = f"-n 3 -f none -t 6 --latency 1ms --delta 1s --clock {clock} --no-report"
-    succeed("run", "-a", ",".join(algorithms), *options.split(), "-o", str(tmp_path / "run"))
+    succeed("run", "--profile", "pipes", "-a", ",".join(algorithms), *options.split(), "-o", str(tmp_path / "run"))
     trials = api.read(tmp_path / "run").trials
     cpu_s = trials.groupby("algorithm")["cpu_s"].max()
     assert cpu_s[algorithms[1]] < 10 * WORK_S  # which the first use takes in each process

@@ -122,9 +122,9 @@ def test_trials_that_wait_share_their_workers(monkeypatch: pytest.MonkeyPatch, t
         return run_concurrently(pool, things, *rest)
 
     monkeypatch.setattr(LauncherPool, "run", run)
-    words = ("run", "-a", "bully,raft", "-n", "3", "-f", "none", "-t", "3", "--no-report", "-o", str(tmp_path / "run"))
+    words = "run --profile pipes -a bully,raft -n 3 -f none -t 3 --no-report -o"
     with suppress(SystemExit):
-        cli.main(words, standalone_mode=False)
+        cli.main([*words.split(), str(tmp_path / "run")], standalone_mode=False)
     assert together == [3]
 
 

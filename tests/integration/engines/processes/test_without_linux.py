@@ -33,7 +33,7 @@ def run(*words: str, code: int = 0) -> str:
 
 
 def sweep(out: Path, options: str) -> list[dict[str, str]]:
-    run("-m", "bench", "run", *options.split(), "-t", "1", "--no-report", "-o", str(out))
+    run("-m", "bench", "run", "--profile", "pipes", *options.split(), "-t", "1", "--no-report", "-o", str(out))
     return list(csv.DictReader((out / "trials.csv").read_text().splitlines()))
 
 

@@ -61,7 +61,7 @@ def test_threads_simulate_at_the_same_time() -> None:
 def run_cli(out: Path, *words: str) -> subprocess.CompletedProcess[str]:
     usual = {"-e": "simulate", "-a": "chang_roberts,randomized,bully", "-n": "4,9", "-t": "8"}
     grid = [word for option, value in usual.items() if option not in words for word in (option, value)]
-    return run_command("election-bench", "run", *grid, "--no-report", "-o", str(out), *words)
+    return run_command("election-bench", "run", "--profile", "pipes", *grid, "--no-report", "-o", str(out), *words)
 
 
 def test_raft_elects_across_five_regions(tmp_path: Path) -> None:

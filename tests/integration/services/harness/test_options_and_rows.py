@@ -12,7 +12,8 @@ import pytest
 import bench.services as services
 from bench.engines.base.interface import Job, Settings
 from bench.errors import BadInputError, ElectionBenchWarning
-from bench.runs.options.settings import make_settings, read_profile
+from bench.runs.options.profiles import read_profile
+from bench.runs.options.settings import make_settings
 from bench.runs.options.stored_settings import options_of
 from bench.runs.plan.trial_numbering import Schedule
 from bench.services.catalogue import RECIPES, SYSTEMS

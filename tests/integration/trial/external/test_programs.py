@@ -154,7 +154,8 @@ def test_a_program_ends_with_all_its_children(tmp_path: Path) -> None:
 def test_a_killed_command_leaves_no_program(tmp_path: Path) -> None:
     need_linux()
     path = make_program(tmp_path, "start-parent")
-    words = ["run", "-a", path, "-n", "3", "-t", "1000", "--delta", "1ms", "-o", str(tmp_path / "run")]
+    words = ["run", "--profile", "pipes", "-a", path, "-n", "3", "-t", "1000", "--delta", "1ms"]
+    words += ["-o", str(tmp_path / "run")]
     command = subprocess.Popen(
         [sys.executable, "-m", "bench", *words], cwd=ROOT, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
     )

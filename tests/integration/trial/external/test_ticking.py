@@ -82,7 +82,9 @@ def test_a_search_goes_on_as_before_after_its_timelines(tmp_path: Path) -> None:
 
 def test_a_trace_shows_only_the_ticks_that_start_an_election(tmp_path: Path) -> None:
     path = make_program(tmp_path, "ticking")
-    done = bench("trace", "-a", path, "-n", "3", "-e", "simulate", "-f", "leader-crash", cwd=tmp_path)
+    done = bench(
+        "trace", "--profile", "pipes", "-a", path, "-n", "3", "-e", "simulate", "-f", "leader-crash", cwd=tmp_path
+    )
     assert 2 * done.stdout.count("its tick timer") == done.stdout.count("sends Ask") > 0
     (wait,) = (line for line in done.stdout.partition("Critical path")[2].splitlines() if "tick timer" in line)
     assert "detection" in wait
@@ -104,6 +106,8 @@ def test_the_ticks_of_a_program_drift(tmp_path: Path) -> None:
 )
 def test_two_leaders_of_different_terms_violate_only_a_lease(name, drift, code, outcome, tmp_path: Path) -> None:
     options = f"-e simulate -n 3 -t 1 --delta 10ms -f partition:leader-alone,for=600ms+drift:{drift} --no-report -o out"
-    done = bench("run", "-a", make_program(tmp_path, name), *options.split(), cwd=tmp_path, code=code)
+    done = bench(
+        "run", "--profile", "pipes", "-a", make_program(tmp_path, name), *options.split(), cwd=tmp_path, code=code
+    )
     assert list(read(tmp_path / "out").trials["outcome"]) == [outcome]
     assert ("two leaders at the same time" in done.stderr) == bool(code)

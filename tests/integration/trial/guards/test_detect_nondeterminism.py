@@ -94,7 +94,7 @@ def test_a_seed_means_one_result_in_every_process(tmp_path: Path) -> None:
     (tmp_path / "chancy.py").write_text(CHANCY.format("random.Random(self.id)"))
     shown = []
     for seed, words in enumerate(
-        ("run -e simulate -n 5 -f none -t 1 --no-report --json -o run", "replay run 0 --json")
+        ("run --profile pipes -e simulate -n 5 -f none -t 1 --no-report --json -o run", "replay run 0 --json")
     ):
         command = [*COMMAND, *words.split(), "-a", "chancy.py:Chancy"]
         environment = os.environ | {"PYTHONHASHSEED": str(seed + 1), "PYTHONPATH": str(ROOT)}

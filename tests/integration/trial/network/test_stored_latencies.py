@@ -13,7 +13,7 @@ from tests.helpers.latency_files import save
 def test_a_run_goes_on_with_what_its_file_held(tmp_path, engine):
     save(tmp_path, "40\n" * 10)
     words = ("-e", engine, "-a", "chang_roberts", "-n", "3", "-f", "none", "-t", "2", "--latency", "ping.txt")
-    bench("run", *words, "-o", "run", "--no-report", cwd=tmp_path)
+    bench("run", "--profile", "pipes", *words, "-o", "run", "--no-report", cwd=tmp_path)
     manifest, table = tmp_path / "run/manifest.json", tmp_path / "run/trials.csv"
     manifest.write_text(json.dumps(json.loads(manifest.read_text()) | {"finished": False}))
     table.write_text("".join(table.read_text().splitlines(True)[:2]))
