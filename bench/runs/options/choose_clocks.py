@@ -68,7 +68,7 @@ def explain_giving_way(grid: Settings, algorithm: str) -> str | None:
 
 
 def describe_giving_way(who: str, reason: str) -> str:
-    return f"{who} on the wall clock, because the profile's virtual clock cannot serve: {reason}"
+    return f"{who} on the wall clock, because the virtual clock cannot serve: {reason}"
 
 
 def check_typed_clock(settings: Settings, options: Mapping[str, Any]) -> None:

@@ -2,15 +2,17 @@
 
 import sys
 from collections.abc import Callable
+from itertools import product
 from operator import itemgetter
 from typing import Any
 
 from bench.engines.base.interface import Settings
-from bench.engines.base.overlay import bound_messages, list_overlays
+from bench.engines.base.overlay import bound_any_pair, bound_messages, list_overlays
 from bench.errors import BadInputError
 from bench.runs.engine_registry import (
     get_engine,
 )
+from bench.trial.faults.parser import list_steady_delays, parse_joined
 from bench.trial.network.latency import (
     seconds,
 )
@@ -21,8 +23,11 @@ OVERLAY_LATENCY = "5ms"  # of a link between real processes, if nothing else giv
 MakeSettings = Callable[[dict[str, Any]], Settings]  # completes options with the profile
 
 
-def fit_to_links(options: dict[str, Any], make: MakeSettings) -> Settings:
-    """Return the settings of these options, with a link delay and a δ that suit their network."""
+def fit_to_links(options: dict[str, Any], make: MakeSettings, gives_way: bool) -> Settings:
+    """Return the settings of these options, with a link delay and a δ that suit their network.
+
+    If the profile `gives_way`, δ also suits a typed fault that delays all messages.
+    """
     settings = make(options)
     undelayed = [grid for grid in settings.grids if list_overlays(grid) and not grid.link_latency]
     is_bare = any(not get_engine(grid.engine).takes_latency for grid in undelayed)
@@ -34,25 +39,35 @@ def fit_to_links(options: dict[str, Any], make: MakeSettings) -> Settings:
         settings = make(options)
         outcome = f"each link takes {OVERLAY_LATENCY}; --latency sets another delay"
         print(f"election-bench: the graph has no delays, so {outcome}", file=sys.stderr)
-    return fit_delta(settings, options, make)
+    covers_faults = gives_way and "faults" in options
+    return fit_delta(settings, options, make, covers_faults)
 
 
-def fit_delta(settings: Settings, options: dict[str, Any], make: MakeSettings) -> Settings:
+def fit_delta(
+    settings: Settings, options: dict[str, Any], make: MakeSettings, covers_faults: bool
+) -> Settings:
     """Return the settings with a longer δ, if a message may take as long as the profile's δ.
 
     Otherwise timeouts would expire while an answer is under way. The profile's δ is added to the
     slowest message, since it also allows for the time that nodes need.
     """
-    if options.keys().isdisjoint({"latency", "topology"}) or "delta" in options:
+    if "delta" in options:
         return settings
-    fixed = [(bound_messages(grid), grid) for grid in settings.grids if grid.delta != "auto"]
+    has_network = not options.keys().isdisjoint({"latency", "topology"})
+    fixed = []
+    for grid in (it for it in settings.grids if it.delta != "auto"):
+        of_faults = bound_steady_delays(grid) if covers_faults else 0.0
+        if has_network or of_faults:
+            fixed.append((bound_messages(grid) + of_faults, grid))
     slow = [(bound, grid) for bound, grid in fixed if bound >= seconds(grid.delta)]
     if not slow:
         return settings
     slowest, grid = max(slow, key=itemgetter(0))
     delta = f"{1e3 * (slowest + seconds(grid.delta)):.10g}ms"
     ways = f"paths of {shorten(grid.topology)}" if grid.routed else f"links of {grid.latency}"
-    problem = f"{ways} are too slow for the profile's δ of {grid.delta}"
+    if covers_faults and bound_steady_delays(grid):
+        ways += " with the fault delay"
+    problem = f"{ways} are too slow for a δ of {grid.delta}"
     try:
         settings = make(options | {"delta": delta})
     except BadInputError:  # a parameter in real units is shorter than that δ allows
@@ -61,3 +76,12 @@ def fit_delta(settings: Settings, options: dict[str, Any], make: MakeSettings) -
         outcome = f"δ is {delta}; --delta sets another"
     print(f"election-bench: {problem}, so {outcome}", file=sys.stderr)
     return settings
+
+
+def bound_steady_delays(grid: Settings) -> float:
+    """Return the most (s) that a fault of a grid adds to every message for a whole trial."""
+    bound = 0.0
+    for fault, n in product(grid.faults, grid.nodes):
+        delays = list_steady_delays(parse_joined(fault))
+        bound = max(bound, sum(bound_any_pair(grid, delay, n) for delay in delays))
+    return bound

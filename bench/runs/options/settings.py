@@ -35,6 +35,7 @@ from bench.runs.options.profiles import (
     ADDS_LOSS,
     BRIEF,
     FEWER_TRIALS,
+    GIVES_WAY,
     MEASURED_VALUES,
     SECTION,
     WHOLE_RUN_KEYS,
@@ -114,7 +115,7 @@ def complete_options(
 
     top = read_stored(options, profile, grid)
     shrunk = shrink_defaults(top, options, added, try_quietly)
-    settings = fit_to_links(options, partial(apply, shrunk=shrunk))
+    settings = fit_to_links(options, partial(apply, shrunk=shrunk), top.get(GIVES_WAY, False))
     print_notes(filter(None, [describe_shrinking(top, options, shrunk, settings)]))
     return settings
 

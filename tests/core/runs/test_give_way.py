@@ -72,10 +72,20 @@ def test_downtime_grows_with_a_swept_timeout(tmp_path):
         assert timeout < downtime < 2 * timeout
 
 
+def test_delta_covers_a_fault_that_delays_all_messages(tmp_path):
+    options = CRASH | {"faults": "leader-crash+delay:10ms,leader-crash+delay:200ms"}
+    trials = api.run(algorithms="raft,bully", trials=2, **options, out=tmp_path / "run").trials
+    assert set(trials["delta_s"]) == {0.27}
+    assert set(trials["verdict"]) == {"elected"}
+    # A delay that ends, or that δ has room for, is what the trial is about
+    assert choose(faults="leader-crash+delay:10ms,delay:200ms,for=1s").delta == "50ms"
+
+
 def test_a_users_profile_keeps_its_links(tmp_path):
     profile = tmp_path / "mine.toml"
     profile.write_text('latency = "20ms"\ndelta = "50ms"\n')
     assert choose(str(profile), delta="5ms").latency == "20ms"
+    assert choose(str(profile), faults="delay:200ms").delta == "50ms"
     with pytest.raises(BadInputError, match="timeout cannot be '20ms'"):
         choose(str(profile), param="raft.timeout=20ms")
 

@@ -23,7 +23,7 @@ def make_large(thing: int) -> bytes:
 
 def find_workers() -> list[psutil.Process]:
     """The workers of this process, which has other children, too."""
-    return [child for child in psutil.Process().children() if "host.spawn" in " ".join(child.cmdline())]
+    return [child for child in psutil.Process().children() if "host.fresh_interpreter" in " ".join(child.cmdline())]
 
 
 def die(thing: int) -> None:
@@ -34,7 +34,9 @@ def test_half_a_message_of_a_killed_worker_is_done_again() -> None:
     results = map_in_order(make_large, range(6))
     assert next(results) == make_large(0)
     time.sleep(0.5)  # nobody reads now, so the workers are in the middle of sending
-    for worker in find_workers():
+    workers = find_workers()
+    assert workers
+    for worker in workers:
         worker.kill()
     assert list(results) == [make_large(thing) for thing in range(1, 6)]
 
