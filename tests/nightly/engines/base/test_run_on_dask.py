@@ -33,7 +33,8 @@ from tests.helpers.waiting import wait_until
 distributed = pytest.importorskip("distributed", reason="pip install 'election-bench[cluster]'")
 CLONE_NEWUTS = 0x04000000  # a host name of its own
 libc = ctypes.CDLL(None)
-GRID = ("run", "-a", "chang_roberts,bully", "-n", "8,24", "-t", "150", "-e", "simulate", "--no-report", "--json")
+RUN = ("run", "--profile", "pipes")
+GRID = (*RUN, "-a", "chang_roberts,bully", "-n", "8,24", "-t", "150", "-e", "simulate", "--no-report", "--json")
 ROWS = 1200
 RESULTS = ("trials.csv", "kinds.csv")
 
@@ -114,7 +115,7 @@ def test_what_a_cluster_cannot_do_is_refused_in_one_line(machines: Machines, tmp
     (other / "bench" / "_support" / "host" / "info.py").write_text(
         "# changed\n" + (ROOT / "bench" / "_support" / "host" / "info.py").read_text()
     )
-    machines.add_worker("old", source=other)
+    machines.add_worker("old", source=other / "bench" / "package")
     assert "has another version; install the same version there" in refuse()
     assert "etcd runs on this machine alone" in refuse("run", "-a", "etcd", "-n", "3", "-f", "none")
 
@@ -128,7 +129,7 @@ def test_a_file_of_the_user_reaches_the_workers_and_so_does_its_next_version(
     text, warned = (ROOT / "algorithms" / "ring" / "chang_roberts.py").read_text(), list[bool]()
 
     def count(name: str) -> int:
-        words = ("run", "-a", "mine.py:ChangRoberts", "-n", "5", "-f", "none", "-t", "1", "-e", "simulate", "--json")
+        words = (*RUN, "-a", "mine.py:ChangRoberts", "-n", "5", "-f", "none", "-t", "1", "-e", "simulate", "--json")
         done = bench(*words, "--no-report", "-o", name, "--cluster", machines.address, cwd=home)
         warned.append("sets of strings in another order" in done.stderr)
         return int(json.loads(done.stdout)["messages"])
@@ -149,7 +150,7 @@ def test_a_file_of_the_user_reaches_the_workers_and_so_does_its_next_version(
 def test_a_package_and_another_checkout_of_it_reach_the_workers(machines: Machines, tmp_path: Path) -> None:
     machines.add_worker("worker")
     caller = CALLER.format("from proj.common import copies")
-    words = ("run", "-a", "../old/proj/call.py,proj.call:Caller", "-n", "2", "-f", "none", "-t", "1", "-e", "simulate")
+    words = (*RUN, "-a", "../old/proj/call.py,proj.call:Caller", "-n", "2", "-f", "none", "-t", "1", "-e", "simulate")
     for now in (2, 30):
         for checkout, copies in (("old", 1), ("new", now)):
             common = f"def copies(): return {copies}"
@@ -162,16 +163,17 @@ def test_the_printed_command_starts_workers_with_our_hash_seed_and_no_open_port(
     machines: Machines, tmp_path: Path
 ) -> None:
     (tmp_path / "mine.py").write_text((ROOT / "algorithms" / "ring" / "chang_roberts.py").read_text())
-    words = ("run", "-a", "mine.py", "-n", "3", "-f", "none", "-t", "1", "-e", "simulate", "--no-report")
+    words = (*RUN, "-a", "mine.py", "-n", "3", "-f", "none", "-t", "1", "-e", "simulate", "--no-report")
     wrong = machines.add_worker("wrong", hashes="1")
     said = bench(*words, "--cluster", machines.address, cwd=tmp_path).stderr
     (command,) = re.findall(r"every interface\): (.*)", said)
     command += " --host 127.0.0.1"
     wrong.kill()
-    # The files of a wheel, which moves one package to the top
+    # The files of a wheel, which has the other packages below `election_bench`
     site = tmp_path / "site"
+    package = shutil.copytree(ROOT / "bench" / "package" / "election_bench", site / "election_bench")
     for part in ("algorithms", "bench"):
-        shutil.copytree(ROOT / part, site / part, ignore=shutil.ignore_patterns("__pycache__", "package"))
+        shutil.copytree(ROOT / part, package / part, ignore=shutil.ignore_patterns("__pycache__", "package"))
     path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
     environment = os.environ | {"PATH": path, "PYTHONPATH": str(site)}
     nannies = subprocess.Popen(
@@ -197,7 +199,7 @@ from algorithms.ring.chang_roberts import ChangRoberts
 class Noting(ChangRoberts):
     def on_start(self):
         with open({path!r}, "a") as file:
-            if sys.argv[0].endswith("start_launcher.py"):  # and not where a trial is simulated again
+            if "start_launcher" in str(sys.orig_argv):  # and not where a trial is simulated again
                 print(os.uname().nodename, os.getppid(), time.monotonic_ns(), file=file)
         super().on_start()
 """  # the parent of a node is the launcher, and each group of trials has its own
@@ -222,7 +224,7 @@ def run_on_two_hosts(folder: Path) -> None:
         with distributed.Client(address) as client:
             client.wait_for_workers(2, timeout=60)
         grid = ("-a", "noting.py:Noting", "-n", "4,6,8,10", "-f", "none,leader-crash", "-t", "40", "--no-report")
-        bench("run", *grid, "-o", "run", "--cluster", address, cwd=folder)
+        bench(*RUN, *grid, "-o", "run", "--cluster", address, cwd=folder)
 
 
 def call_home(port: int) -> int:
@@ -294,7 +296,7 @@ def test_a_run_says_that_its_last_worker_is_lost(machines: Machines, tmp_path: P
     out = tmp_path / "run"
     said = tmp_path / "said"
     grid = ("-a", "chang_roberts", "-n", "2,3,4,5,6,7,8,9", "-f", "none,leader-crash", "-t", "25", "-e", engine)
-    words = (*COMMAND, "run", *grid, "--no-report", "--json", "-o", str(out), "--cluster", machines.address)
+    words = (*COMMAND, *RUN, *grid, "--no-report", "--json", "-o", str(out), "--cluster", machines.address)
     # The rows do not fit into the pipe, so the run cannot finish before they are read
     with said.open("w") as errors, ThreadPoolExecutor() as pool:
         run = subprocess.Popen(words, cwd=ROOT, stdout=subprocess.PIPE, stderr=errors)
