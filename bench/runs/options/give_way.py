@@ -55,39 +55,34 @@ def shrink_defaults(
         shrunk["latency"] = ""  # a real network has its own delay
     # A wrong flag is refused later, with its own message
     with suppress(BadInputError, ValueError):
-        _shrink(shrunk, top, flags, added, make)
+        usual_delta = seconds(top.get("delta", ""))
+        deltas = list_deltas(flags)
+        room = _find_room(top, flags, added, min(deltas, default=usual_delta))
+        if "delta" not in flags and room.delta < usual_delta:
+            shrunk["delta"] = _format_time(room.delta)
+            # A timeout that is a multiple of δ has become shorter, too
+            room = _narrowest([room, _find_room(top, flags, added, room.delta)])
+        room = _narrowest([room, *map(Room, deltas)])
+        if room.hop < inf:
+            shrunk |= _fit_links(top, flags, room, make(shrunk))
     return shrunk
 
 
-def _shrink(
-    shrunk: Table,
-    top: Table,
-    flags: Mapping[str, Any],
-    added: Sequence[str],
-    make: Callable[[Table], Settings],
-) -> None:
-    usual_delta = seconds(top.get("delta", ""))
-    typed_delta = min(list_deltas(flags), default=inf)
-    delta = usual_delta if typed_delta == inf else typed_delta
-    room = _find_room(top, flags, added, delta)
-    if "delta" not in flags and room.delta < delta:
-        shrunk["delta"] = _format_time(room.delta)
-        room = _narrowest([room, _find_room(top, flags, added, room.delta)])
-
-    hop = min(room.hop, typed_delta)
-    if hop == inf:
-        return
-    delayed = [grid for grid in make(shrunk).grids if has_delays(grid)]
+def _fit_links(top: Table, flags: Mapping[str, Any], room: Room, settings: Settings) -> Table:
+    """Return shorter links, or else a δ that covers them, if a message is too slow for `room`."""
+    delayed = [grid for grid in settings.grids if has_delays(grid)]
     slowest = max(map(bound_messages, delayed), default=0.0)
-    if slowest < hop:
-        return
+    if slowest < room.hop:
+        return {}
+    usual_delta = seconds(top["delta"])
     if "latency" not in flags and all(it.link_latency == top.get("latency") for it in delayed):
-        # The slowest message then takes the same part of a hop as one link does of the usual δ
         link = seconds(top["latency"])
-        shrunk["latency"] = _format_time(link * (hop / slowest) * (link / usual_delta))
-    elif "delta" in shrunk:
-        # The user has chosen the links, too, and δ has to cover them
-        shrunk["delta"] = _format_time(min(slowest + hop, room.max_delta, usual_delta))
+        # The slowest message then takes the same part of a hop as one link does of the usual δ
+        wanted = room.hop * link / usual_delta
+        return {"latency": _format_time(link * wanted / slowest)}
+    if "delta" in flags or room.delta >= usual_delta:
+        return {}
+    return {"delta": _format_time(min(slowest + room.hop, room.max_delta, usual_delta))}
 
 
 def _find_room(top: Table, flags: Mapping[str, Any], added: Sequence[str], delta: float) -> Room:
