@@ -50,7 +50,8 @@ COMPARISONS = (
 def run(cores: int, *options: object) -> None:
     """Run `election-bench run` on so many cores."""
     allowed = sorted(os.sched_getaffinity(0))[:cores]
-    command = [sys.executable, "-m", "bench", "run", "--no-report", "--delta", "50ms", *map(str, options)]
+    conditions = ("--profile", "pipes", "--delta", "50ms")
+    command = [sys.executable, "-m", "bench", "run", "--no-report", *conditions, *map(str, options)]
     subprocess.run(command, check=True, stdout=subprocess.DEVNULL, preexec_fn=partial(os.sched_setaffinity, 0, allowed))
 
 

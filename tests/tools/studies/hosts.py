@@ -30,7 +30,7 @@ TRIALS = 5
 
 def run(delay: str, *options: object) -> None:
     grid = ("-a", ",".join(ALGORITHMS), "-n", HOSTS, "-f", ",".join(FAULTS), "-t", TRIALS, "--delta", DELTAS[delay])
-    command = [sys.executable, "-m", "bench", "run", "--no-report", *grid, *options]
+    command = [sys.executable, "-m", "bench", "run", "--profile", "pipes", "--no-report", *grid, *options]
     subprocess.run(list(map(str, command)), check=True, stdout=subprocess.DEVNULL)
 
 

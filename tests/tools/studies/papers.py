@@ -44,7 +44,7 @@ ZAB = Protocol("Zab (ZooKeeper's election)", "zookeeper_fle")
 
 
 def simulate(protocol: Protocol, n: int, fault: str, trials: int, **options) -> list[Trial]:
-    """Run the trials that `run --engine simulate --ids ascending --delta 1ms` would."""
+    """Run the trials that `run --profile pipes --engine simulate --ids ascending --delta 1ms` would."""
     name = protocol.algorithm
     settings = Settings(
         algorithms=(name,),

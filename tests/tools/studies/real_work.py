@@ -28,7 +28,7 @@ HANDLERS = {
     "VeryBulky": "sends 500 kB",
 }
 ALGORITHMS = {f"{ROOT}/tests/user_algorithms/costly.py:{name}": does for name, does in HANDLERS.items()}
-OPTIONS = {"nodes": 2, "faults": "none", "latency": "1ms", "delta": "1s", "trials": 15}
+OPTIONS = {"profile": "pipes", "nodes": 2, "faults": "none", "latency": "1ms", "delta": "1s", "trials": 15}
 ROUNDS = 4  # in which the three conditions take turns, since the speed of a machine drifts
 TOLERATED_FRACTION = 0.1
 TOLERATED_MS = 1.0

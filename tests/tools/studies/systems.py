@@ -21,7 +21,8 @@ import msgspec
 from bench._support.host.adaptive_pool import run_concurrently
 from bench.engines.base.interface import Planned, Settings
 from bench.report.page.html_report import build_report
-from bench.runs.options.settings import make_settings, read_profile
+from bench.runs.options.profiles import read_profile
+from bench.runs.options.settings import make_settings
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.start_or_resume import git_revision, start_run
 from bench.runs.storage.reader import read_rows
