@@ -64,7 +64,13 @@ def test_a_sweep_of_the_loss_asks_how_many_trials_succeed(results):
 
 def test_a_mean_has_the_widened_interval_of_students_t(tmp_path):
     run = api.run(
-        algorithms="chang_roberts", nodes=8, faults="none", trials=40, engine="simulate", out=tmp_path / "run"
+        profile="pipes",
+        algorithms="chang_roberts",
+        nodes=8,
+        faults="none",
+        trials=40,
+        engine="simulate",
+        out=tmp_path / "run",
     )
     (row,) = api.table(run, "messages", statistic="mean").itertuples()
     sample = run.trials["messages"]
@@ -113,7 +119,7 @@ def run_random_grid(folder, seed):
     options = {"algorithms": ["raft", rng.choice(["bully", "ring"])], "nodes": 4, "faults": "none"}
     for name in names:
         options |= VARIED[name][0]
-    results = api.run(**options, trials=3, engine="simulate", horizon="200ms", seed=seed, out=folder)
+    results = api.run(profile="pipes", **options, trials=3, engine="simulate", horizon="200ms", seed=seed, out=folder)
     return results, {"algorithm": options["algorithms"]} | {name: VARIED[name][1] for name in names}
 
 
@@ -205,7 +211,7 @@ def test_timeouts_in_delta_and_in_ms_share_an_axis_and_a_follower_starts_no_curv
 
 def test_each_case_of_the_ids_has_its_theorem(tmp_path):
     options = {"algorithms": "chang_roberts", "nodes": "4,8", "faults": "none", "engine": "simulate"}
-    run = api.run(**options, ids="worst,random,best", trials=5, out=tmp_path / "run")
+    run = api.run(profile="pipes", **options, ids="worst,random,best", trials=5, out=tmp_path / "run")
     frame = api.table(run, "messages", "ids", statistic="mean", n=4).set_index("ids")
     assert frame["theorem"].to_dict() == pytest.approx({"best": 11, "random": 4 + 25 / 3, "worst": 14})
     assert list(frame["value"][["best", "worst"]]) == [11, 14]

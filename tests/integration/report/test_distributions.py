@@ -108,7 +108,7 @@ def test_a_cell_in_which_most_trials_failed_has_a_curve_and_its_split_brain_coun
 
 def test_a_percentile_may_be_missing_for_the_algorithm_that_a_caveat_refers_to(tmp_path):
     options = {"algorithms": "raft,bully", "nodes": 3, "faults": "leader-crash", "trials": 5, "engine": "simulate"}
-    run = api.run(**options, out=tmp_path / "run")
+    run = api.run(profile="pipes", **options, out=tmp_path / "run")
     assert api.table(run, "downtime", statistic="p99")["value"].isna().all()
 
 

@@ -43,7 +43,7 @@ FAILURES = {
 SAMPLE = ["ElectsTwo"]  # the nightly tests have the other failures
 COSTS = {"SendsTwice": (CALL, f"{CALL}; {CALL}"), "WorksLong": (ELECT, "self.set_timer('work', 9)")}
 LIES = {"Honest": ("", "")} | FAILURES | COSTS
-GRID = ("-n", "4", "-t", "10", "-e", "simulate", "--horizon", "50ms")
+GRID = ("--profile", "pipes", "-n", "4", "-t", "10", "-e", "simulate", "--horizon", "50ms")
 
 
 def run(*words: str) -> tuple[int, str]:

@@ -60,7 +60,15 @@ def test_make_bench_opens_with_sizes_then_patterns_then_loss(page):
 
 
 def test_the_cuts_are_open_if_nothing_else_ran(tmp_path):
-    run = api.run(algorithms="raft", nodes=3, trials=1, faults="cut:every", engine="simulate", out=tmp_path / "run")
+    run = api.run(
+        profile="pipes",
+        algorithms="raft",
+        nodes=3,
+        trials=1,
+        faults="cut:every",
+        engine="simulate",
+        out=tmp_path / "run",
+    )
     above, folds = build_report(run).read_text().split('<section id="folds"')
     assert ('id="cuts"' in above, 'id="cuts"' in folds) == (True, False)
 

@@ -7,7 +7,7 @@ from bench.report.data.measures import FAILOVER
 from bench.report.table.entries import define_terms
 from bench.trial.format_names_and_units import fault_title
 
-RAFT = {"engine": "simulate", "algorithms": "raft", "nodes": 5, "trials": 4}
+RAFT = {"profile": "pipes", "engine": "simulate", "algorithms": "raft", "nodes": 5, "trials": 4}
 
 
 def test_the_failover_under_a_timed_loss_is_the_first_one_and_is_compared(tmp_path):

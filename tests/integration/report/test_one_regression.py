@@ -25,7 +25,7 @@ SIZES = (4, 5, 7, 9)
 @pytest.fixture(scope="module")
 def runs(tmp_path_factory):
     folder = tmp_path_factory.mktemp("regression")
-    options = {"nodes": SIZES, "faults": "leader-crash", "trials": 8, "engine": "simulate"}
+    options = {"profile": "pipes", "nodes": SIZES, "faults": "leader-crash", "trials": 8, "engine": "simulate"}
     runs = []
     for copies in (1, 2):
         (folder / "call.py").write_text(CALLER.format(f"def copies(): return {copies}"))

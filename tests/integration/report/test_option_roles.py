@@ -21,7 +21,14 @@ from bench.trial.row import OPTION_COLUMNS
 from tests.helpers.option_values import OPTION_VALUES, OTHER_VALUES
 
 TRIALS = 3
-BASE = {"engine": "simulate", "algorithms": "bully", "nodes": 8, "faults": "leader-crash", "trials": TRIALS}
+BASE = {
+    "profile": "pipes",
+    "engine": "simulate",
+    "algorithms": "bully",
+    "nodes": 8,
+    "faults": "leader-crash",
+    "trials": TRIALS,
+}
 # Its failover takes more than a second
 SLOW_RAFT = {"algorithms": "raft", "nodes": 5, "latency": "20ms", "delta": "50ms"}
 VALUES = OPTION_VALUES | OTHER_VALUES

@@ -77,7 +77,7 @@ def write_random_run(folder, seed):
     names = rng.sample(["bully", "ring", "chang_roberts", "raft", "paxos", "omega"], 3)
     initiators = rng.choice(["all", "spread"])
     options = {"faults": rng.sample(FAULTS, 4), "initiators": initiators, "seed": seed, "horizon": "300ms"}
-    return api.run(algorithms=names, nodes=5, trials=5, engine="simulate", out=folder, **options)
+    return api.run(profile="pipes", algorithms=names, nodes=5, trials=5, engine="simulate", out=folder, **options)
 
 
 def plain(markup):
@@ -478,7 +478,13 @@ def test_every_output_gives_a_real_system_the_outcome_of_an_algorithm(tmp_path, 
 def test_each_check_finds_a_planted_contradiction(tmp_path, lie):
     faults = "none,partition:leader-alone,for=40ms"
     results = api.run(
-        algorithms="ring,bully,raft", nodes="4,5", trials=5, faults=faults, engine="simulate", out=tmp_path / "r"
+        profile="pipes",
+        algorithms="ring,bully,raft",
+        nodes="4,5",
+        trials=5,
+        faults=faults,
+        engine="simulate",
+        out=tmp_path / "r",
     )
     said = Markdown(results)
     wrong = Markdown(results)

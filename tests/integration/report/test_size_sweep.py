@@ -192,7 +192,7 @@ def test_the_summary_says_that_a_pause_ended_before_the_successor_was_elected(tm
 
 
 def test_the_summary_names_every_detector_if_they_differ(tmp_path):
-    notes = read_summary(simulate(tmp_path, profile="", algorithms="bully,raft", faults="leader-crash"))["note"]
+    notes = read_summary(simulate(tmp_path, profile="pipes", algorithms="bully,raft", faults="leader-crash"))["note"]
     assert "a perfect detector" in notes[0]
     assert "own heartbeats" in notes[1]
 
@@ -239,7 +239,7 @@ def test_of_equal_columns_uniqueness_names_the_longest(tmp_path):
 @pytest.mark.parametrize(
     ("profile", "fault", "titles"),
     [
-        ("", "pause:leader,for=50ms", ["Leader crashes, perfect detector", "Leader paused for 50 ms, heartbeats"]),
+        ("pipes", "pause:leader,for=50ms", ["Leader crashes, perfect detector", "Leader paused for 50 ms, heartbeats"]),
         ("default", "pause:leader,for=1s", ["Leader crashes", "Leader paused for 1 s"]),
         (
             "default",
@@ -261,7 +261,7 @@ def test_among_many_faults_only_the_cut_names_its_detector(tmp_path):
 
 
 @pytest.mark.parametrize("fault", ["leader-crash", "cascade:2"])
-@pytest.mark.parametrize(("profile", "variant"), [("", "with a wait"), ("default", "with no wait")])
+@pytest.mark.parametrize(("profile", "variant"), [("pipes", "with a wait"), ("default", "with no wait")])
 def test_a_run_says_which_bully_it_has(tmp_path, fault, profile, variant):
     assert f"{variant} for dead nodes" in str(
         list_blocks(simulate(tmp_path, profile=profile, faults=fault), is_brief=True)

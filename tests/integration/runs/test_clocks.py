@@ -34,7 +34,15 @@ from tests.helpers.virtual_trials import plan, run_real
 from tests.helpers.waiting import wait_until
 from tests.helpers.written_runs import run_of, trials
 
-OPTIONS = {"algorithms": "ring", "nodes": 5, "faults": "none", "trials": 12, "latency": "2ms", "delta": "1s"}
+OPTIONS = {
+    "profile": "pipes",
+    "algorithms": "ring",
+    "nodes": 5,
+    "faults": "none",
+    "trials": 12,
+    "latency": "2ms",
+    "delta": "1s",
+}
 RUN = [sys.executable, "-m", "bench", "run", "--no-report"]
 COSTLY = "tests.user_algorithms.costly"
 

@@ -11,7 +11,7 @@ from tests.helpers.in_process import succeed
 
 @pytest.mark.parametrize("engine", ["simulate", "processes"])
 def test_a_trial_without_a_quorum_ends_long_before_its_horizon(engine: str, tmp_path: Path) -> None:
-    grid = ("-a", "raft", "-n", "4,5", "-f", "cascade:2", "-t", "1", "--delta", "50ms")
+    grid = ("--profile", "pipes", "-a", "raft", "-n", "4,5", "-f", "cascade:2", "-t", "1", "--delta", "50ms")
     done = succeed("run", *grid, "-e", engine, "--no-report", "-o", str(tmp_path / "run"))
     four, five = read_rows(tmp_path / "run")
     assert (four.no_quorum, four.leader, four.faults_fired) == (True, None, 2)
@@ -21,7 +21,7 @@ def test_a_trial_without_a_quorum_ends_long_before_its_horizon(engine: str, tmp_
 
 
 def test_an_algorithm_that_a_detector_does_not_apply_to_is_left_out(tmp_path: Path) -> None:
-    grid = ("-a", "all", "-n", "4", "-f", "leader-crash", "-t", "1", "--detector", "heartbeat")
+    grid = ("--profile", "pipes", "-a", "all", "-n", "4", "-f", "leader-crash", "-t", "1", "--detector", "heartbeat")
     done = succeed("run", *grid, "-e", "simulate", "--no-report", "-o", str(tmp_path / "run"))
     assert {row.algorithm for row in read_rows(tmp_path / "run")} == set(ALGORITHMS) - {"sublinear"}
     manifest = read_manifest(tmp_path / "run")

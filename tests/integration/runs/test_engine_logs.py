@@ -16,7 +16,7 @@ def test_the_figures_of_a_run_follow_from_its_event_logs(engine: str, tmp_path: 
     faults = f"none,leader-crash,{ONE_PAUSE}"
     names = "chang_roberts,bully,tests.helpers.nodes:Ponders"
     options = ("-e", engine, "-a", names, "-n", "4", "-f", faults, "-t", "1", "--delta", "20ms", "--no-report")
-    run_command("election-bench", "run", *options, "-o", str(tmp_path / "run"))
+    run_command("election-bench", "run", "--profile", "pipes", *options, "-o", str(tmp_path / "run"))
     with open(tmp_path / "run" / "trials.csv") as file:
         rows = [*csv.DictReader(file)]
     assert len(rows) == 9

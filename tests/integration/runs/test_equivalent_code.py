@@ -34,7 +34,9 @@ def recorded_ring(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def run_now(folder: Path, algorithms: str) -> Path:
-    api.run(out=folder, algorithms=algorithms, nodes=3, faults="none", engine="simulate", trials=1, seed=2)
+    api.run(
+        profile="pipes", out=folder, algorithms=algorithms, nodes=3, faults="none", engine="simulate", trials=1, seed=2
+    )
     return folder
 
 

@@ -15,7 +15,7 @@ from tests.tools.docs.pages import DOCS
 
 
 def test_an_overlay_counts_a_message_once(tmp_path):
-    options = {"algorithms": "bully,ring", "nodes": 6, "latency": "2ms", "ids": "ascending"}
+    options = {"profile": "pipes", "algorithms": "bully,ring", "nodes": 6, "latency": "2ms", "ids": "ascending"}
     own = eb.run(out=tmp_path / "own", **options, **ONE_TRIAL).trials
     routed = eb.run(topology="line", out=tmp_path / "line", **options, **ONE_TRIAL).trials
     assert own["topology"].tolist() == ["complete", "unidirectional ring"]
@@ -26,7 +26,7 @@ def test_an_overlay_counts_a_message_once(tmp_path):
 
 
 def test_real_processes_take_the_shortest_path(line):
-    options = {"algorithms": "bully", "ids": "ascending", "faults": "none", "trials": 1}
+    options = {"profile": "pipes", "algorithms": "bully", "ids": "ascending", "faults": "none", "trials": 1}
     (row,) = eb.run(topology="line.csv", delta="1s", out="run", **options).trials.itertuples()
     assert (row.leader_position, row.leader_distance_s) == (3, pytest.approx(0.085 / 3))
     assert row.max_hop_s >= 0.045  # no link takes more than 30 ms
@@ -34,7 +34,7 @@ def test_real_processes_take_the_shortest_path(line):
 
 def test_a_run_of_an_earlier_version_keeps_each_algorithms_own_links(tmp_path):
     options = {"algorithms": "flood_max,bully", "nodes": "9", "topology": "torus"} | ONE_TRIAL
-    eb.run(out=tmp_path / "run", **options)
+    eb.run(profile="pipes", out=tmp_path / "run", **options)
     path = tmp_path / "run" / "manifest.json"
     manifest = json.loads(path.read_text())
     del manifest["settings"]["routed"]
@@ -50,7 +50,7 @@ def test_the_example_elects_the_centre_also_after_a_crash(tmp_path):
     path = DOCS / "programs" / "backbone.graphml"
     graph = nx.read_graphml(path)
     example = str(DOCS / "programs" / "closeness.py")
-    run = eb.run(algorithms=example, topology=path, engine="simulate", trials=2, out=tmp_path / "a")
+    run = eb.run(profile="pipes", algorithms=example, topology=path, engine="simulate", trials=2, out=tmp_path / "a")
     for fault, alive in {"none": graph, "leader-crash": graph.subgraph(set(graph) - {"Paris"})}.items():
         least_ms = 1 / max(nx.closeness_centrality(alive, distance="delay_ms").values())
         distances = run.trials.loc[run.trials["fault"] == fault, "leader_distance_s"]

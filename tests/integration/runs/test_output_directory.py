@@ -26,7 +26,24 @@ def test_the_same_machine_keeps_its_name_in_a_run() -> None:
 
 def test_another_machine_is_told(tmp_path: Path) -> None:
     out = tmp_path / "run"
-    bench("run", "-a", "ring", "-n", "3", "-f", "none", "-t", "2", "--delta", "50ms", "--no-report", "-o", str(out))
+    bench(
+        "run",
+        "--profile",
+        "pipes",
+        "-a",
+        "ring",
+        "-n",
+        "3",
+        "-f",
+        "none",
+        "-t",
+        "2",
+        "--delta",
+        "50ms",
+        "--no-report",
+        "-o",
+        str(out),
+    )
     manifest = msgspec.json.decode((out / "manifest.json").read_bytes())
     rows = (out / "trials.csv").read_bytes().splitlines(keepends=True)
     for marks, name in ((manifest["machine"]["marks"], "laptop.home"), (["another"], os.uname().nodename)):

@@ -105,7 +105,7 @@ def test_a_single_trial_takes_a_frame():
 
 
 def test_a_run_replays_without_its_frame(tmp_path):
-    options = {"algorithms": "bully", "nodes": 3, "ids": "ascending", "faults": "none", "trials": 1}
+    options = {"profile": "pipes", "algorithms": "bully", "nodes": 3, "ids": "ascending", "faults": "none", "trials": 1}
     results = eb.run(**options, engine="simulate", latency=[SQUARE, "5ms"], out=tmp_path / "run")
     trials = results.trials
     assert list(trials.elect_s + trials.agree_s) == pytest.approx([0.12, 0.005])

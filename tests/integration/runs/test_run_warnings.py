@@ -7,7 +7,20 @@ from tests.helpers.commands import bench
 
 
 def test_an_election_that_never_ends_is_named_in_run_and_trace(tmp_path):
-    grid = ("-a", "tests.helpers.nodes:Chatters", "-n", "3", "-f", "none", "-e", "simulate", "--horizon", "300ms")
+    grid = (
+        "--profile",
+        "pipes",
+        "-a",
+        "tests.helpers.nodes:Chatters",
+        "-n",
+        "3",
+        "-f",
+        "none",
+        "-e",
+        "simulate",
+        "--horizon",
+        "300ms",
+    )
     reason = "election-bench: tests.helpers.nodes:Chatters, n=3, none: messages keep circulating: Ping, "
     for command in (("run", *grid, "-t", "2", "--no-report", "-o", str(tmp_path / "run")), ("trace", *grid)):
         done = bench(*command, code=1)
@@ -22,7 +35,22 @@ def test_an_election_that_never_ends_is_named_in_run_and_trace(tmp_path):
     ],
 )
 def test_a_failed_trial_says_what_happened(tmp_path, name, says):
-    grid = ("-a", name, "-n", "3", "-f", "none", "-e", "simulate", "--horizon", "300ms", "-t", "1")
+    grid = (
+        "--profile",
+        "pipes",
+        "-a",
+        name,
+        "-n",
+        "3",
+        "-f",
+        "none",
+        "-e",
+        "simulate",
+        "--horizon",
+        "300ms",
+        "-t",
+        "1",
+    )
     done = bench("run", *grid, "--no-report", "-o", str(tmp_path / "run"), code=1)
     (line,) = (line for line in done.stderr.splitlines() if "trial 0" in line)
     assert says in line
@@ -30,7 +58,21 @@ def test_a_failed_trial_says_what_happened(tmp_path, name, says):
 
 @pytest.mark.nightly
 def test_on_real_processes_it_is_over_long_before_the_horizon(tmp_path):
-    grid = ("-a", "tests.helpers.nodes:Chatters", "-n", "3", "-f", "none", "-t", "1", "--delta", "50ms", "--no-report")
+    grid = (
+        "--profile",
+        "pipes",
+        "-a",
+        "tests.helpers.nodes:Chatters",
+        "-n",
+        "3",
+        "-f",
+        "none",
+        "-t",
+        "1",
+        "--delta",
+        "50ms",
+        "--no-report",
+    )
     done = bench("run", *grid, "-o", str(tmp_path / "run"), code=1)
     assert "messages keep circulating: Ping, " in done.stderr
     (row,) = read_rows(tmp_path / "run")

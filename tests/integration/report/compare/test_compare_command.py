@@ -27,7 +27,13 @@ Row = dict[str, str]
 
 
 def simulate(folder: Path, seed: int = 1) -> Path:
-    grid = {"algorithms": "bully,randomized", "nodes": "3,5", "trials": 8, "faults": f"none,{LOSSY}"}
+    grid = {
+        "profile": "pipes",
+        "algorithms": "bully,randomized",
+        "nodes": "3,5",
+        "trials": 8,
+        "faults": f"none,{LOSSY}",
+    }
     api.run(**grid, engine="simulate", seed=seed, out=folder)
     return folder
 
@@ -312,7 +318,7 @@ def test_bad_input_is_said_in_one_line(first: Path, second: Path, tmp_path: Path
 def test_runs_of_which_no_count_can_be_compared_do_not_pass(tmp_path: Path) -> None:
     few = ("-a", "randomized", "-n", "4", "-t", "3", "-e", "simulate", "-f", "none", "--no-report")
     for seed in "12":
-        bench("run", *few, "-s", seed, "-o", str(tmp_path / seed))
+        bench("run", "--profile", "pipes", *few, "-s", seed, "-o", str(tmp_path / seed))
     said = compare(tmp_path / "1", tmp_path / "2")
     assert said.exit_code == 1
     assert said.stdout.splitlines()[-1].startswith("INCONCLUSIVE: no message count")
@@ -321,7 +327,9 @@ def test_runs_of_which_no_count_can_be_compared_do_not_pass(tmp_path: Path) -> N
     advised = said.stdout.split()[-2:]
     assert advised[0] == "--trials"
     for seed in "12":
-        bench("run", *few[:4], *few[6:], *advised, "-s", seed, "-o", str(tmp_path / f"more{seed}"))
+        bench(
+            "run", "--profile", "pipes", *few[:4], *few[6:], *advised, "-s", seed, "-o", str(tmp_path / f"more{seed}")
+        )
     assert compare(tmp_path / "more1", tmp_path / "more2").exit_code == 0
 
 
@@ -343,7 +351,7 @@ def part(run: Results, start: int, size: int) -> Results:
 def test_equal_runs_hardly_ever_differ(tmp_path: Path) -> None:
     pairs = 60
     grid = ("-a", "raft,bully,randomized", "-n", "3,5", "-f", f"none,{LOSSY}", "-t", str(20 * pairs), "-e", "simulate")
-    bench("run", *grid, "--no-report", "-o", str(tmp_path / "run"))
+    bench("run", "--profile", "pipes", *grid, "--no-report", "-o", str(tmp_path / "run"))
     run = load_results(tmp_path / "run")
     compared = [compare_results(part(run, start, 10), part(run, start + 10, 10)) for start in range(0, 20 * pairs, 20)]
     assert all(any(it.what == "messages" and it.cell[0] == "raft" for it in one.changes) for one in compared)
@@ -354,7 +362,7 @@ def test_equal_runs_hardly_ever_differ(tmp_path: Path) -> None:
 def test_equal_runs_of_raft_on_real_processes_have_equal_counts(tmp_path: Path) -> None:
     for name in ("one", "two"):
         grid = ("-a", "raft", "-n", "3", "-f", "none", "-t", "12", "--delta", "5ms", "--no-report")
-        bench("run", *grid, "-o", str(tmp_path / name))
+        bench("run", "--profile", "pipes", *grid, "-o", str(tmp_path / name))
     changes = compare_runs(tmp_path / "one", tmp_path / "two").changes
     assert [(it.what, it.verdict) for it in changes if it.pairs[1] or it.what == "messages"] == [("messages", "same")]
 

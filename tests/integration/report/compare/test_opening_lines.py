@@ -18,6 +18,7 @@ from algorithms.complete.bully import Bully, Coordinator
 
 
 class Edited(Bully):
+    suspects = "ask"
     victory = "wait"
     answer_timeout = {timeout}
 

@@ -25,8 +25,8 @@ def test_a_baseline_has_the_same_parameters_and_fault_however_they_are_written(t
 
 def test_unchanged_code_shows_no_change_if_the_newer_run_has_more_conditions(tmp_path):
     options = {"algorithms": "chang_roberts", "nodes": 6, "faults": "none", "trials": 3, "engine": "simulate"}
-    older = api.run(ids="worst", out=tmp_path / "old", **options)
-    both = overlay_runs(api.run(ids="random,worst", out=tmp_path / "new", **options), older)
+    older = api.run(profile="pipes", ids="worst", out=tmp_path / "old", **options)
+    both = overlay_runs(api.run(profile="pipes", ids="random,worst", out=tmp_path / "new", **options), older)
     assert both.before.faults == ["none · ids worst"]
     assert list_column(both, "Messages, before") == []
 

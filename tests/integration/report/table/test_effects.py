@@ -15,7 +15,7 @@ from tests import ROOT
 
 
 def simulate(folder, **options):
-    usual = {"algorithms": ["ring", "chang_roberts"], "nodes": 8, "faults": "none", "trials": 6}
+    usual = {"profile": "pipes", "algorithms": ["ring", "chang_roberts"], "nodes": 8, "faults": "none", "trials": 6}
     return api.run(**usual | options, engine="simulate", seed=1, out=folder / "run")
 
 

@@ -19,7 +19,7 @@ SLOW, CRASH = "delay:20ms", "leader-crash+delay:20ms"  # as schema 5 stored a li
 
 
 def simulate(folder, **options):
-    usual = {"engine": "simulate", "detector": "heartbeat", "nodes": 4, "trials": 1}
+    usual = {"profile": "pipes", "engine": "simulate", "detector": "heartbeat", "nodes": 4, "trials": 1}
     return default_sheet(list_sheets(api.run(**usual | options, out=folder / "run").textbook))
 
 
@@ -151,7 +151,7 @@ def test_delays_of_several_kinds_are_ordered_by_their_means(tmp_path):
 def test_random_delays_of_one_kind_form_an_axis_of_their_means(tmp_path):
     delays = ["exp:200ms", "exp:50ms", "exp:110ms"]
     options = {"engine": "simulate", "algorithms": "ring", "nodes": 3, "faults": "none", "trials": 1}
-    run = api.run(**options, latency=delays, out=tmp_path / "run")
+    run = api.run(profile="pipes", **options, latency=delays, out=tmp_path / "run")
     frame = api.table(run, "latency")
     assert list(frame["latency_ms"]) == [50, 110, 200]
     assert list(frame["latency"]) == ["exp:50ms", "exp:110ms", "exp:200ms"]

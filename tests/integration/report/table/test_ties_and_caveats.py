@@ -25,7 +25,15 @@ from tests.helpers.written_runs import run_of, trials
 
 
 def simulate(folder, **options):
-    usual = {"engine": "simulate", "delta": "50ms", "latency": "1ms", "nodes": 8, "trials": 5, "faults": "none"}
+    usual = {
+        "profile": "pipes",
+        "engine": "simulate",
+        "delta": "50ms",
+        "latency": "1ms",
+        "nodes": 8,
+        "trials": 5,
+        "faults": "none",
+    }
     return default_sheet(list_sheets(api.run(**usual | options, out=folder / "run").textbook))
 
 
@@ -114,7 +122,7 @@ def test_the_scorecard_has_the_plainest_elections_and_the_matrix_the_others(tmp_
 def test_conditions_are_named_by_value_in_any_order_of_merged_runs(tmp_path):
     for name, latency in (("near", "1ms"), ("far", "10ms")):
         options = {"algorithms": "ring,bully", "nodes": 4, "trials": 5, "faults": "none", "engine": "simulate"}
-        api.run(**options, latency=latency, out=tmp_path / name)
+        api.run(profile="pipes", **options, latency=latency, out=tmp_path / name)
     one, other = (
         list_markdown_parts(load_results(tmp_path / first, tmp_path / second))
         for first, second in (("near", "far"), ("far", "near"))
@@ -190,7 +198,16 @@ def test_growth_is_the_theorems_for_the_initiators_that_ran(tmp_path, options, o
 @pytest.mark.nightly
 @pytest.mark.parametrize(("options", "delay"), [({}, "up to 1 ms"), ({"cores": "2"}, "0")])
 def test_links_have_no_delay_by_default_if_cores_are_simulated(tmp_path, options, delay):
-    run = api.run(algorithms="ring", engine="simulate", nodes=3, faults="none", trials=1, out=tmp_path / "a", **options)
+    run = api.run(
+        profile="pipes",
+        algorithms="ring",
+        engine="simulate",
+        nodes=3,
+        faults="none",
+        trials=1,
+        out=tmp_path / "a",
+        **options,
+    )
     assert f"; link delay {delay};" in api.table(run, "messages").attrs["caption"]
 
 

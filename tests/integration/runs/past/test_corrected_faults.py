@@ -22,7 +22,7 @@ NOTICE = "the suite's rules have changed"
 def today(tmp_path_factory):
     out = tmp_path_factory.mktemp("corrected") / "today"
     return api.run(
-        algorithms="raft", nodes=5, faults=FAULTS, trials=4, engine="simulate", latency="10ms", out=out
+        profile="pipes", algorithms="raft", nodes=5, faults=FAULTS, trials=4, engine="simulate", latency="10ms", out=out
     ).folder
 
 

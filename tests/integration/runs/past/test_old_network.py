@@ -49,7 +49,8 @@ def read_command(run, out):
 
 
 def run_today(old):
-    succeed(*read_command(old, "today"))
+    profile = ("--profile", "pipes") if read_manifest(old).old_defaults else ()
+    succeed(*read_command(old, "today"), *profile)
     return old.with_name("today")
 
 

@@ -15,7 +15,7 @@ from tests.helpers.commands import bench
 from tests.helpers.in_process import succeed
 
 STORED = ROOT / "tests" / "stored_runs" / "old_rules"
-LINKS = {"latency": "20ms", "delta": "50ms", "trials": 2}
+LINKS = {"profile": "pipes", "latency": "20ms", "delta": "50ms", "trials": 2}
 SIMULATED = LINKS | {
     "algorithms": "randomized,raft,flood_max",
     "nodes": 4,

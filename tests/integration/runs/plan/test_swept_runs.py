@@ -9,7 +9,14 @@ from tests import ROOT
 
 
 def test_the_swept_parameter_is_the_x_axis(tmp_path):
-    options = {"algorithms": "raft", "nodes": 5, "engine": "simulate", "faults": "leader-crash", "trials": 9}
+    options = {
+        "profile": "pipes",
+        "algorithms": "raft",
+        "nodes": 5,
+        "engine": "simulate",
+        "faults": "leader-crash",
+        "trials": 9,
+    }
     results = api.run(out=tmp_path / "run", param="raft.timeout=50ms,0.2s,raft.spread=timeout", **options)
     axis = api.draw(results, "by_parameter").axes[0]
     assert axis.get_xlabel() == "timeout (ms)"
@@ -20,7 +27,14 @@ def test_the_swept_parameter_is_the_x_axis(tmp_path):
 
 
 def test_sweeps_are_compared_by_value_and_their_values_are_numbers(tmp_path):
-    options = {"algorithms": "raft", "nodes": 3, "engine": "simulate", "faults": "none", "trials": 1}
+    options = {
+        "profile": "pipes",
+        "algorithms": "raft",
+        "nodes": 3,
+        "engine": "simulate",
+        "faults": "none",
+        "trials": 1,
+    }
     before = api.run(out=tmp_path / "a", param="raft.timeout=50ms,200ms,raft.spread=2,5", **options)
     after = api.run(out=tmp_path / "b", param="raft.timeout=0.05s,0.2s,raft.spread=2.0,5,raft.behind=0", **options)
     comparison = compare_results(before, after)
@@ -41,7 +55,7 @@ def test_each_value_of_a_sweep_is_projected(tmp_path):
 
 def test_raft_sends_heartbeats_at_its_interval_and_keeps_its_quorum(tmp_path):
     param = {"raft.timeout": "1s", "raft.heartbeat": ["500ms", "10ms"], "raft.check_quorum": "on"}
-    options = {"nodes": 3, "faults": "none:for=30s", "latency": "20ms", "trials": 1}
+    options = {"profile": "pipes", "nodes": 3, "faults": "none:for=30s", "latency": "20ms", "trials": 1}
     param["raft.spread"] = "timeout"
     trials = api.run(out=tmp_path / "run", algorithms="raft", engine="simulate", param=param, **options).trials
     # Two heartbeats and two answers in each interval

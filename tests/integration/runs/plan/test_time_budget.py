@@ -13,7 +13,7 @@ from bench.runs.storage.reader import read_rows
 from tests.helpers.commands import bench
 from tests.helpers.in_process import refusal
 
-GRID = ("-a", "bully,ring", "-n", "4,3", "-f", "none", "-e", "simulate", "--no-report")
+GRID = ("--profile", "pipes", "-a", "bully,ring", "-n", "4,3", "-f", "none", "-e", "simulate", "--no-report")
 
 
 def test_a_run_takes_its_time_and_can_be_made_more_precise(tmp_path: Path) -> None:

@@ -92,7 +92,7 @@ def test_a_resumed_run_prints_and_appends_its_projections(measured: Path, tmp_pa
 
 
 def test_costs_come_from_a_stored_run(measured: Path, tmp_path: Path) -> None:
-    options = {"engine": "simulate", "algorithms": "chang_roberts", "nodes": 8, "trials": 1}
+    options = {"profile": "pipes", "engine": "simulate", "algorithms": "chang_roberts", "nodes": 8, "trials": 1}
     run = api.run(**options, faults="none,delay:1ms", cores="each", costs=measured, out=tmp_path)
     plain, delayed = run.trials["latency_s"]
     assert set(run.trials["cores"]) == {"each"}
@@ -102,7 +102,14 @@ def test_costs_come_from_a_stored_run(measured: Path, tmp_path: Path) -> None:
 
 
 def test_runs_with_different_cores_are_not_pooled(measured: Path, tmp_path: Path) -> None:
-    options = {"engine": "simulate", "algorithms": "bully", "nodes": 4, "faults": "none", "trials": 1}
+    options = {
+        "profile": "pipes",
+        "engine": "simulate",
+        "algorithms": "bully",
+        "nodes": 4,
+        "faults": "none",
+        "trials": 1,
+    }
     for cores in ("1", "each"):
         api.run(**options, cores=cores, costs=measured, out=tmp_path / cores)
     joined = api.read(tmp_path / "1", tmp_path / "each")
@@ -122,7 +129,11 @@ def test_runs_with_different_cores_are_not_pooled(measured: Path, tmp_path: Path
 def test_bad_options_write_nothing(measured: Path, tmp_path: Path, options: dict[str, str], message: str) -> None:
     given = {name: value.replace("RUN", str(measured)) for name, value in options.items()}
     with pytest.raises(BadInputError, match=message):
-        api.run(**{"engine": "simulate", "algorithms": "bully", "nodes": "4", **given}, out=tmp_path / "new")
+        api.run(
+            profile="pipes",
+            **{"engine": "simulate", "algorithms": "bully", "nodes": "4", **given},
+            out=tmp_path / "new",
+        )
     assert not (tmp_path / "new").exists()
 
 
@@ -130,7 +141,7 @@ def test_bad_options_write_nothing(measured: Path, tmp_path: Path, options: dict
 @pytest.mark.parametrize(("has_fork", "said"), [(True, "calibrated here"), (False, "those of its delayed links")])
 def test_costs_accepts_a_run_on_delayed_links(tmp_path: Path, capsys, monkeypatch, has_fork, said) -> None:
     monkeypatch.setattr("bench.runs.projection.find_costs.HAS_FORK", has_fork)
-    options = {"algorithms": "ring", "nodes": 4, "faults": "none", "trials": 1}
+    options = {"profile": "pipes", "algorithms": "ring", "nodes": 4, "faults": "none", "trials": 1}
     api.run(**options, latency="5ms", out=tmp_path / "delayed")
     run = api.run(**options, engine="simulate", cores=1, costs=tmp_path / "delayed", out=tmp_path / "run")
     assert f"has no trial on bare pipes, so the costs are {said}" in capsys.readouterr().err
@@ -140,7 +151,9 @@ def test_costs_accepts_a_run_on_delayed_links(tmp_path: Path, capsys, monkeypatc
 @pytest.mark.nightly
 def test_a_users_algorithm_is_calibrated(tmp_path: Path) -> None:
     mine = f"{Path(api.__file__).parent}/docs/programs/rollcall.py:RollCall"
-    api.run(engine="simulate", algorithms=mine, nodes=5, faults="none", trials=1, cores=2, out=tmp_path)
+    api.run(
+        profile="pipes", engine="simulate", algorithms=mine, nodes=5, faults="none", trials=1, cores=2, out=tmp_path
+    )
     (fitted,) = read_manifest(tmp_path).cpu_costs
     assert (fitted.algorithm, fitted.n) == (mine, 5)
     assert sum(astuple(fitted.costs)) > 0

@@ -227,7 +227,23 @@ def test_a_resume_that_cannot_rewrite_a_table_loses_no_row(whole: Path, run: Pat
 @pytest.mark.nightly
 def test_a_second_command_on_a_run_in_progress_is_refused(tmp_path: Path) -> None:
     folder = tmp_path / "run"
-    words = ("run", "-a", "ring", "-n", "3", "-t", "2000", "-f", "none", "--delta", "50ms", "--no-report", "-o")
+    words = (
+        "run",
+        "--profile",
+        "pipes",
+        "-a",
+        "ring",
+        "-n",
+        "3",
+        "-t",
+        "2000",
+        "-f",
+        "none",
+        "--delta",
+        "50ms",
+        "--no-report",
+        "-o",
+    )
     first = subprocess.Popen([*COMMAND, *words, str(folder)], cwd=ROOT, stderr=subprocess.DEVNULL)
     try:
         wait_until(lambda: (folder / "events" / "0.jsonl.gz").exists() and len(read_rows(folder)) >= 3, "three rows")
