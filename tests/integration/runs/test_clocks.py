@@ -238,6 +238,8 @@ def test_the_nodes_of_an_interrupted_run_are_no_other_load(monkeypatch):
 @pytest.mark.timing(reason="it overloads a core, and so would disturb other tests")
 def test_an_overload_is_not_blamed_on_the_algorithm(tmp_path):
     words = [
+        "--profile",
+        "pipes",
         "-a",
         "ring",
         "-n",

@@ -106,4 +106,4 @@ def test_a_simultaneous_start_is_no_reason_to_leave_out_what_is_never_rerun(run,
     own = trials[trials["algorithm"] == f"{file}:Together"]
     assert own["verdict"].tolist() == ["elected"] * 2
     assert own["detector"].str.startswith("heartbeat").all()
-    assert "sublinear" not in {*trials["algorithm"]}
+    assert trials.loc[trials["algorithm"] == "sublinear", "detector"].tolist() == ["perfect"] * 2
