@@ -77,11 +77,11 @@ def test_its_name_is_the_same_beside_another_algorithms_directory(added, tmp_pat
 
 
 def test_a_wheel_is_not_searched(added, monkeypatch):
-    monkeypatch.setattr(added_files, "NOT_IN_WHEEL", added / "missing")
+    monkeypatch.setattr(added_files, "IS_CHECKOUT", False)
     assert load_added() == ([], [])
 
 
-@pytest.mark.parametrize("profile", ["quick", "default", "full", "faults"])
+@pytest.mark.parametrize("profile", ["", "quick", "default", "full", "faults"])
 def test_a_profile_runs_it_in_the_grids_of_its_own_list_and_of_all(added, profile):
     grids = choose_settings({}, profile).grids
 
@@ -95,7 +95,7 @@ def test_a_profile_runs_it_in_the_grids_of_its_own_list_and_of_all(added, profil
 
 @pytest.mark.parametrize(
     ("options", "profile"),
-    [({"algorithms": "bully"}, "quick"), ({"algorithms": "all"}, "quick"), ({}, ""), ({}, "families")],
+    [({"algorithms": "bully"}, "quick"), ({"algorithms": "all"}, "quick"), ({}, "pipes"), ({}, "families")],
 )
 def test_no_other_run_has_it(added, options, profile):
     assert NAME not in choose_settings(options, profile).names

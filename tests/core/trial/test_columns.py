@@ -93,7 +93,7 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
         max_hop=7 * MS,
     )
     return asdict(row), {
-        "schema": 10,
+        "schema": 11,
         "link_delay": "20ms",
         "run": "written",
         "trial": 7,
@@ -364,7 +364,7 @@ def two_hosts_answer_a_probe_of_their_clocks() -> tuple[Columns, Columns]:
 
 @written
 def twelve_trials_run_in_six_rounds() -> tuple[Columns, Columns]:
-    settings = choose_settings({"algorithms": "ring", "nodes": "3", "faults": "none", "trials": 12}, "")
+    settings = choose_settings({"algorithms": "ring", "nodes": "3", "faults": "none", "trials": 12}, "pipes")
     return {"round": round_of(Schedule(settings, {}), 9)}, {"round": 9 // 2}
 
 

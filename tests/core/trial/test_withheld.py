@@ -7,6 +7,7 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.oracle.checked_simulation import CheckedSimulator
 from bench.regress.exact_checks import check_case
 from bench.regress.gate import compare_case
+from bench.regress.stored_cases import read_cases
 from bench.trial.measure_row import make_row
 from bench.trial.undeclared_knowledge import list_timing_hints
 from bench.verify.conformance.fault_checks import check_lone
@@ -70,7 +71,7 @@ def test_initiators_excuse_a_failure_only_after_a_second_fault(initiators, crash
 
 def test_run_says_why_and_passes(tmp_path):
     words = ("-a", STOLLER, "-n", "4", "--dead", "1", "-f", "none", "-t", "1", "-e", "simulate", "--no-report")
-    done = bench("run", *words, "-o", "run", cwd=tmp_path)
+    done = bench("run", "--profile", "pipes", *words, "-o", "run", cwd=tmp_path)
     assert "outside the model, because the failure detector never reported the nodes of --dead" in done.stderr
 
 
@@ -79,7 +80,7 @@ def test_the_gate_leaves_out_an_exact_case_unless_the_baseline_has_it(before, st
     name = f"{FILE}:Counted"
     measured = check_case(" strongest-dead n=3", make_scenario(name, 3, dead=(2,)))
     known = {} if before is None else {"label strongest-dead n=3": before}
-    assert compare_case(measured, name, "label", known).status == status
+    assert compare_case(measured, read_cases(name, "label", known)).status == status
 
 
 @pytest.mark.parametrize("check", [check_lone, check_agreement])
@@ -90,6 +91,6 @@ def test_conformance_says_what_it_does_not_check(check):
 
 def test_split_brain_after_a_false_suspicion_names_the_way_out(tmp_path):
     words = ("-a", ASYNCHRONOUS, "-n", "4", "-f", "false-suspicion", "-t", "1", "-e", "simulate", "--no-report")
-    done = bench("run", *words, "-o", "run", cwd=tmp_path, code=1)
+    done = bench("run", "--profile", "pipes", *words, "-o", "run", cwd=tmp_path, code=1)
     assert 'declares timing="synchronous"' in done.stderr
     assert list_timing_hints(ASYNCHRONOUS, 0) == list_timing_hints(STOLLER, 1) == []
