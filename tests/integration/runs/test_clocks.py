@@ -34,7 +34,15 @@ from tests.helpers.virtual_trials import plan, run_real
 from tests.helpers.waiting import wait_until
 from tests.helpers.written_runs import run_of, trials
 
-OPTIONS = {"algorithms": "ring", "nodes": 5, "faults": "none", "trials": 12, "latency": "2ms", "delta": "1s"}
+OPTIONS = {
+    "profile": "pipes",
+    "algorithms": "ring",
+    "nodes": 5,
+    "faults": "none",
+    "trials": 12,
+    "latency": "2ms",
+    "delta": "1s",
+}
 RUN = [sys.executable, "-m", "bench", "run", "--no-report"]
 COSTLY = "tests.user_algorithms.costly"
 
@@ -230,6 +238,8 @@ def test_the_nodes_of_an_interrupted_run_are_no_other_load(monkeypatch):
 @pytest.mark.timing(reason="it overloads a core, and so would disturb other tests")
 def test_an_overload_is_not_blamed_on_the_algorithm(tmp_path):
     words = [
+        "--profile",
+        "pipes",
         "-a",
         "ring",
         "-n",
