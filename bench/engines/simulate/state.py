@@ -151,7 +151,7 @@ class SimulationState:
         self.count_from_now()
 
     def count_from_now(self) -> None:
-        """Reset all counters as the measured interval begins, with nothing in flight."""
+        """Reset all counters as the measured interval begins."""
         n = self.scenario.n
         self.tallies = Tallies(self.node_class)  # a message in flight refers to its own tally
         self.received = 0

@@ -1,11 +1,12 @@
 """Summarise a run along its main axis, in grids, for the page and for text."""
 
+import math
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from bench.report.data.measures import ELECTED
 from bench.report.data.results import Results, once
-from bench.report.table.by_axis import AxisTable
+from bench.report.table.by_axis import AxisTable, Curve
 from bench.report.table.captions import describe_caveats, describe_omissions
 from bench.report.table.condition_phrases import format_headline
 from bench.report.table.entries import define_terms
@@ -18,7 +19,12 @@ from bench.report.table.questions import (
     list_sweep_tables,
 )
 from bench.report.table.sheets import Sheet
-from bench.trial.format_names_and_units import format_count, format_range, format_trial_counts
+from bench.trial.format_names_and_units import (
+    format_count,
+    format_range,
+    format_setting,
+    format_trial_counts,
+)
 
 MAX_GRIDS = 6
 
@@ -73,10 +79,19 @@ def _list_ideas(table: AxisTable) -> dict[str, str]:
         variants = [table.results.variant(point.key.algorithm) for point in curve.points]
         idea, *others = set(map(describe_idea, variants))
         if curve.is_level and not curve.is_default:
-            ideas[curve.label] = "not swept: one setting in all columns"
+            ideas[curve.label] = _describe_level(curve)
         elif idea and not others:
             ideas[curve.label] = idea
     return ideas
+
+
+def _describe_level(curve: Curve) -> str:
+    """Say that a curve has none of the values on the axis, which may be other timeouts."""
+    words = "not swept: one setting in all columns"
+    timeout = curve.points[0].cell.detection.timeout_s
+    if math.isnan(timeout):
+        return words
+    return f"{words}, with a timeout of {format_setting(timeout)} ms"
 
 
 def _lead_with_answer(tables: Sequence[AxisTable]) -> list[AxisTable]:

@@ -1,9 +1,10 @@
-"""Let the links and the δ of a profile give way, so that they never contradict a flag.
+"""Let the links, the δ and the sizes of a profile give way, so that they never contradict a flag.
 
-They shrink only if a typed δ or timeout leaves them no room. They do so once for the whole run, by
-its smallest typed value, so that the points of a sweep differ in nothing else.
+Links and δ shrink only if a typed δ or timeout leaves them no room. They do so once for the whole
+run, by its smallest typed value, so that the points of a sweep differ in nothing else.
 """
 
+import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from math import inf, isclose
@@ -15,8 +16,9 @@ from bench.engines.base.options import Options, group_parameters, name_owners
 from bench.engines.base.overlay import bound_messages, has_delays
 from bench.errors import BadInputError
 from bench.runs.engine_registry import DEFAULT_ENGINE, get_engine
+from bench.runs.options.link_timing import bound_steady_delays
 from bench.runs.options.measured_values import list_shortened, read_measured
-from bench.runs.options.profiles import GIVES_WAY, Table
+from bench.runs.options.profiles import GIVES_WAY, Table, without_also
 from bench.runs.options.timeout_room import (
     MIN_TIMEOUT,
     USUAL_TIMEOUT,
@@ -26,11 +28,14 @@ from bench.runs.options.timeout_room import (
 )
 from bench.runs.parse_options import parse_assignments, parse_engine, parse_options
 from bench.runs.plan.parameter_sweep import DETECTOR, expand_sweeps
+from bench.runs.plan.value_sweep import expand_options
 from bench.trial.failure_detector import parse_detector
 from bench.trial.format_names_and_units import join_names
 from bench.trial.network.latency import seconds
-from bench.trial.parameter_units import durations, max_delta
+from bench.trial.parameter_units import durations, max_delta, resolve_units
 from bench.trial.resolve import load_node_classes
+
+SPREAD = "spread"
 
 
 class Room(NamedTuple):
@@ -72,13 +77,16 @@ def _fit_links(top: Table, flags: Mapping[str, Any], room: Room, settings: Setti
     """Return shorter links, or else a δ that covers them, if a message is too slow for `room`."""
     delayed = [grid for grid in settings.grids if has_delays(grid)]
     slowest = max(map(bound_messages, delayed), default=0.0)
-    if slowest < room.hop:
+    # A fault that delays all messages takes its part of a hop first, if that leaves one
+    of_faults = max(map(bound_steady_delays, delayed), default=0.0)
+    hop = room.hop - of_faults if of_faults < room.hop else room.hop
+    if slowest < hop:
         return {}
     usual_delta = seconds(top["delta"])
     if "latency" not in flags and all(it.link_latency == top.get("latency") for it in delayed):
         link = seconds(top["latency"])
         # The slowest message then takes the same part of a hop as one link does of the usual δ
-        wanted = room.hop * link / usual_delta
+        wanted = hop * link / usual_delta
         return {"latency": _format_time(link * wanted / slowest)}
     if "delta" in flags or room.delta >= usual_delta:
         return {}
@@ -124,10 +132,21 @@ def _fit_parameters(node_class: type[Node], typed: dict[str, str], delta: float)
         return hop * read_timeout(node_class, read_measured(node_class) | texts, hop)
 
     possible = min(delta, limit)
+    # Random timers break a tie only if they spread over more than a hop
+    spread = _read_spread(node_class, typed, possible)
+    if 0 < spread < delta:
+        yield Room(spread / USUAL_TIMEOUT)
     timeout = timeout_at(possible, typed)
     if timeout < timeout_at(delta, {}):
         is_duration = isclose(timeout, timeout_at(possible / 2, typed), rel_tol=1e-6)
         yield _fit_timeout(timeout, delta, is_duration)
+
+
+def _read_spread(node_class: type[Node], typed: dict[str, str], delta: float) -> float:
+    """Return the typed range (s) of random election timeouts, as Raft calls it, or infinity."""
+    if SPREAD not in typed or node_class.model.pulse is None:
+        return inf
+    return delta * float(resolve_units(node_class.parameters, typed, delta)[SPREAD])
 
 
 def _fit_detector(detector: str, delta: float) -> Room:
@@ -170,3 +189,33 @@ def describe_shrinking(
     if not values:
         return None
     return f"to leave room for the shortest δ or timeout, the whole run has {join_names(values)}"
+
+
+def drop_impossible_sizes(flagged: Table, make: Callable[[Table], object]) -> Table:
+    """Leave out the sizes of a profile that a flag rules out, as `--dead 3` does 3 nodes.
+
+    A grid that has no possible size stays as it is, and is refused or left out later.
+    """
+    reasons = dict[int, str]()
+
+    def fit(table: Table) -> Table:
+        refused = {}
+        sizes = parse_options(expand_options({"nodes": table.get("nodes", ())})[0])["nodes"]
+        for n in sizes:
+            try:
+                make(table | {"nodes": [n]})
+            except BadInputError as error:
+                refused[n] = str(error).partition("; ")[0]
+        if len(refused) == len(sizes):
+            return table
+        reasons.update(refused)
+        return table | {"nodes": [n for n in sizes if n not in refused]}
+
+    fitted = fit(without_also(flagged))
+    make(fitted)  # or else the sizes are not at fault
+    further = list(map(fit, flagged["also"]))
+    if reasons:
+        sizes = join_names([str(n) for n in sorted(reasons)])
+        problem = reasons[min(reasons)]
+        print(f"election-bench: the run leaves out n = {sizes}: {problem}", file=sys.stderr)
+    return fitted | {"also": further}

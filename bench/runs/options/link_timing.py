@@ -23,12 +23,13 @@ OVERLAY_LATENCY = "5ms"  # of a link between real processes, if nothing else giv
 MakeSettings = Callable[[dict[str, Any]], Settings]  # completes options with the profile
 
 
-def fit_to_links(options: dict[str, Any], make: MakeSettings, gives_way: bool) -> Settings:
+def fit_to_links(
+    settings: Settings, options: dict[str, Any], make: MakeSettings, gives_way: bool
+) -> Settings:
     """Return the settings of these options, with a link delay and a δ that suit their network.
 
     If the profile `gives_way`, δ also suits a typed fault that delays all messages.
     """
-    settings = make(options)
     undelayed = [grid for grid in settings.grids if list_overlays(grid) and not grid.link_latency]
     is_bare = any(not get_engine(grid.engine).takes_latency for grid in undelayed)
     # A profile may compare delayed links with bare pipes, and a projection starts from those

@@ -2,7 +2,7 @@
 
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import redirect_stderr
+from contextlib import redirect_stderr, suppress
 from functools import partial
 from io import StringIO
 from typing import Any
@@ -23,7 +23,7 @@ from bench.runs.engine_registry import (
     get_engine,
 )
 from bench.runs.options.choose_clocks import choose_clocks, list_clock_notes
-from bench.runs.options.give_way import describe_shrinking, shrink_defaults
+from bench.runs.options.give_way import describe_shrinking, drop_impossible_sizes, shrink_defaults
 from bench.runs.options.graph_checks import check_against_graphs
 from bench.runs.options.grids import ADAPT_DETECTOR, ONLY, build_grids, join_grids
 from bench.runs.options.link_timing import fit_to_links
@@ -109,13 +109,16 @@ def complete_options(
     """Return the settings of these options, completed by a profile and fitted to each other."""
     apply = partial(apply_profile, profile=profile, grid=grid, added=added)
 
-    def try_quietly(shrunk: Table) -> Settings:
+    def try_out(flags: dict[str, Any], shrunk: Table) -> Settings:
+        # Its notes would repeat those of the run
         with redirect_stderr(StringIO()):
-            return apply(options, shrunk=shrunk)
+            return apply(flags, shrunk=shrunk)
 
     top = read_stored(options, profile, grid)
-    shrunk = shrink_defaults(top, options, added, try_quietly)
-    settings = fit_to_links(options, partial(apply, shrunk=shrunk), top.get(GIVES_WAY, False))
+    shrunk = shrink_defaults(top, options, added, partial(try_out, options))
+    asked = apply(options, shrunk=shrunk)
+    remake = partial(try_out, shrunk=shrunk)
+    settings = fit_to_links(asked, options, remake, top.get(GIVES_WAY, False))
     print_notes(filter(None, [describe_shrinking(top, options, shrunk, settings)]))
     return settings
 
@@ -150,6 +153,10 @@ def apply_part(options: dict[str, Any], part: Part, added: Sequence[str]) -> lis
         flagged = leave_out_unfit(apply_flags(extended, options), added, make)
     else:
         flagged = apply_flags(part.stored, options)
+    with suppress(BadInputError):
+        return make(flagged)
+    if part.stored.get(GIVES_WAY) and "nodes" not in options:
+        flagged = drop_impossible_sizes(flagged, make)
     try:
         return make(flagged)
     except BadInputError:

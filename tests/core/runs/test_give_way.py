@@ -4,7 +4,9 @@ import pytest
 
 from bench import api
 from bench.errors import BadInputError
+from bench.report.table.axis_summary import summarise_sweep
 from bench.runs.options.settings import choose_settings
+from bench.runs.storage.reader import read_rows
 
 CRASH = {"nodes": "5", "faults": "leader-crash", "engine": "simulate"}
 
@@ -23,9 +25,13 @@ def choose(profile="", **options):
         ({"delta": "21ms"}, "20ms", "21ms", "1"),
         ({"delta": "1s"}, "20ms", "1s", "1"),
         ({"param": "raft.timeout=100ms,1s"}, "20ms", "50ms", "1"),
-        ({"param": "raft.spread=5ms"}, "20ms", "50ms", "1"),
+        ({"param": "raft.spread=0,50ms"}, "20ms", "50ms", "1"),
+        ({"delta": "50ms", "faults": "delay:20ms"}, "20ms", "50ms", "1"),
         ({"param": "heartbeat.period=5ms"}, "20ms", "50ms", "1"),
         # These do not
+        ({"param": "raft.timeout=150ms raft.spread=5ms"}, "0.4ms", "50ms", "1"),
+        ({"delta": "10ms", "faults": "delay:8ms"}, "0.8ms", "10ms", "1"),
+        ({"delta": "50ms", "faults": "delay:40ms"}, "4ms", "50ms", "1"),
         ({"delta": "5ms"}, "2ms", "5ms", "1"),
         ({"delta": "50ms,10ms"}, "4ms", "10ms 50ms", "1"),
         ({"param": "raft.timeout=20ms"}, "1.6ms", "4ms", "1"),
@@ -79,6 +85,29 @@ def test_delta_covers_a_fault_that_delays_all_messages(tmp_path):
     assert set(trials["verdict"]) == {"elected"}
     # A delay that ends, or that δ has room for, is what the trial is about
     assert choose(faults="leader-crash+delay:10ms,delay:200ms,for=1s").delta == "50ms"
+
+
+@pytest.mark.parametrize(
+    ("flag", "sizes"),
+    [({"dead": "3"}, {5, 8, 16}), ({"initiators": "0,3"}, {5, 8, 16}), ({"topology": "hypercube"}, {8, 16})],
+)
+def test_a_size_that_was_not_typed_gives_way(flag, sizes, capsys):
+    options = {"algorithms": "flood_max", "faults": "none", "engine": "simulate"} | flag
+    assert {n for grid in choose_settings(options, "").grids for n in grid.nodes} == sizes
+    assert capsys.readouterr().err.count("leaves out n = 3") == 1
+    with pytest.raises(BadInputError):
+        choose_settings(options | {"nodes": "3,8"}, "")
+
+
+def test_an_algorithm_beside_a_sweep_names_its_own_timeout(tmp_path):
+    results = api.run(algorithms="bully,raft", param="raft.timeout=30ms,1s", trials=1, **CRASH, out=tmp_path / "run")
+    (grid,) = summarise_sweep(results, True).grids
+    assert grid.ideas["Bully"].endswith("with a timeout of 30 ms")
+
+
+def test_messages_balance_although_followers_time_out_between_heartbeats(tmp_path):
+    api.run(algorithms="raft", param="raft.heartbeat=300ms", trials=10, **CRASH, out=tmp_path / "run")
+    assert {row.unaccounted for row in read_rows(tmp_path / "run")} == {0}
 
 
 def test_a_users_profile_keeps_its_links(tmp_path):
