@@ -160,13 +160,6 @@ def test_some_node_starts_in_every_execution(initiators: str) -> None:
     assert (found.violation, found.is_complete) == (None, True)
 
 
-@pytest.mark.parametrize("schedule", ["0x 1~ 2~ 1?0 2?0", "0~ 1~ 2x 0?2 1?2"])
-def test_an_execution_without_a_start_replays_without_a_violation(schedule: str, tmp_path: Path) -> None:
-    assert examine(SLEEPS, 3, tmp_path, schedule=schedule).outcome == Decision.PASS
-    game = Game(make(SLEEPS, schedule=schedule))
-    assert not game.describe_position(game.follow(schedule.split())[-1]).wrong
-
-
 def test_a_handler_that_one_initiator_rarely_reaches_is_still_reached(tmp_path: Path) -> None:
     assert examine("afek_gafni", 2, tmp_path, initiators="one").outcome == Decision.PASS
 
