@@ -193,14 +193,14 @@ PLANTED = {
         Run((Group(), Group("ring"))),
     ),
     "resumed": (
-        "bench.report.data.condition_columns:_locate_grids",
+        "bench.report.data.upgrade:locate_grids",
         'trials["trial"] %',
         "np.arange(len(trials)) %",
         Run(BOTH, resumed=2),
         Run(BOTH),
     ),
     "begun again": (
-        "bench.report.data.condition_columns:_locate_grids",
+        "bench.report.data.upgrade:locate_grids",
         "% max(1, schedule.total)",
         "",
         Run(BOTH, rounds=2),
