@@ -164,7 +164,6 @@ def compare(
     """
     from bench._support.text_files import check_writable, escape_controls
     from bench._support.text_tables import console
-    from bench.plotting.figure_style_and_save import save_figure
     from bench.report.compare.by_algorithm import describe_algorithms
     from bench.report.compare.compare import compare_runs
     from bench.report.compare.output import (
@@ -174,7 +173,6 @@ def compare(
         format_markdown,
         judge_comparison,
         make_json,
-        plot_ratios_by_cell,
     )
     from bench.runs.storage.reader import find_run
 
@@ -197,5 +195,8 @@ def compare(
     if as_json:
         click.echo(msgspec.json.encode(make_json(found)).decode(), file=as_json)
     if path is not None:
+        from bench.plotting.figure_style_and_save import save_figure
+        from bench.report.compare.ratio_plot import plot_ratios_by_cell
+
         save_figure(plot_ratios_by_cell(found), path)
     sys.exit(int(found.fails))

@@ -4,7 +4,7 @@ import os
 import signal
 from collections import Counter, deque
 from collections.abc import Callable, Generator, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from multiprocessing.connection import wait
 from traceback import format_exc
 from typing import Generic, TypeVar, cast
@@ -42,7 +42,8 @@ def worker_main(
                 error.add_note(format_exc())
                 answer = error
             pipe.send(answer)
-            batch = pipe.recv()
+            other_work, batch = pipe.recv()
+            work = other_work or work
 
 
 def make_batches(
@@ -57,44 +58,70 @@ def make_batches(
 def map_in_order(
     work: Callable[[Task], TaskResult], tasks: Sequence[Task], max_batch_size: int = MAX_BATCH_SIZE
 ) -> Generator[TaskResult, None, None]:
-    """Apply `work` to each task on all cores, and yield the results in order.
-
-    If a worker is killed, for example by the OOM killer, its batch is retried, for at most
-    `MAX_BATCH_ATTEMPTS` attempts.
-    """
-    cores = min(count_cores(), MAX_WINDOWS_WORKERS) if IS_WINDOWS else count_cores()
-    batches = make_batches(tasks, cores, max_batch_size)
-    pool = WorkerPool(work, batches)
-    try:
-        for number in range(len(batches)):
-            while number not in pool.done:
-                pool.fill(cores)
-                pool.collect()
-            yield from pool.done.pop(number)
-    finally:
-        pool.close()
+    """Do what `WorkerPool.map_in_order` does, on new workers that end with it."""
+    with closing(WorkerPool()) as pool:
+        yield from pool.map_in_order(work, tasks, max_batch_size)
 
 
-class WorkerPool(Generic[Task, TaskResult]):
-    """Worker processes that run batches, which are identified by number.
+class WorkerPool:
+    """Worker processes that stay between two maps, because each takes 0.13 s to start."""
+
+    def __init__(self) -> None:
+        self.idle: list[SpawnedProcess] = []
+
+    def map_in_order(
+        self,
+        work: Callable[[Task], TaskResult],
+        tasks: Sequence[Task],
+        max_batch_size: int = MAX_BATCH_SIZE,
+    ) -> Generator[TaskResult, None, None]:
+        """Apply `work` to each task on all cores, and yield the results in order.
+
+        If a worker is killed, for example by the OOM killer, its batch is retried, for at most
+        `MAX_BATCH_ATTEMPTS` attempts.
+        """
+        cores = min(count_cores(), MAX_WINDOWS_WORKERS) if IS_WINDOWS else count_cores()
+        batches = make_batches(tasks, cores, max_batch_size)
+        with closing(BatchQueue(work, batches, self.idle)) as queue:
+            for number in range(len(batches)):
+                while number not in queue.done:
+                    queue.fill(cores)
+                    queue.collect()
+                yield from queue.done.pop(number)
+
+    def close(self) -> None:
+        """Terminate the workers."""
+        while self.idle:
+            self.idle.pop().end()
+
+
+class BatchQueue(Generic[Task, TaskResult]):
+    """The batches of one map, which are identified by number, and the workers that run them.
 
     Each worker has its own pipe. With a shared one, as in `concurrent.futures`, the parent would
     wait forever for the rest of a message whose sender was killed.
     """
 
     def __init__(
-        self, work: Callable[[Task], TaskResult], batches: Sequence[Sequence[Task]]
+        self,
+        work: Callable[[Task], TaskResult],
+        batches: Sequence[Sequence[Task]],
+        idle: list[SpawnedProcess],
     ) -> None:
         self.work = work
         self.batches = batches
+        self.idle = idle  # the pool's workers that have no batch
         self.waiting = deque(range(len(batches)))
         self.done: dict[int, list[TaskResult]] = {}
         self.killed = Counter[int]()  # killed workers, by batch
         self.workers: dict[Connection, tuple[SpawnedProcess, int]] = {}  # each with its batch
 
     def fill(self, most: int) -> None:
-        """Start workers for waiting batches, until there are `most`."""
+        """Give waiting batches to idle or new workers, until `most` are busy."""
         while self.waiting and len(self.workers) < most:
+            if self.idle:
+                self.assign_next(self.idle.pop(), self.work)
+                continue
             number = self.waiting.popleft()
             process = SpawnedProcess(worker_main, self.work, self.batches[number], os.getpid())
             self.workers[process.pipe] = (process, number)
@@ -102,27 +129,31 @@ class WorkerPool(Generic[Task, TaskResult]):
     def collect(self) -> None:
         """Wait until a worker answers or dies, and give it the next batch."""
         for pipe in cast(list[Connection], wait(list(self.workers))):
-            process, number = self.workers.pop(pipe)
+            process, number = self.workers[pipe]
             try:
                 answer = pipe.recv()
-                self.assign_next(process)
             except (EOFError, OSError):
+                del self.workers[pipe]
                 process.end()
                 self.retry(number)
                 continue
             if isinstance(answer, Exception):
                 raise answer
             self.done[number] = answer
+            del self.workers[pipe]
+            if self.waiting:
+                self.assign_next(process)
+            else:
+                self.idle.append(process)
 
-    def assign_next(self, process: SpawnedProcess) -> None:
-        """Give a worker the next batch, or terminate it if there is none."""
-        if not self.waiting:
-            process.end()
-            return
-        following = self.waiting[0]
-        process.pipe.send(self.batches[following])
-        self.waiting.popleft()
-        self.workers[process.pipe] = (process, following)
+    def assign_next(
+        self, process: SpawnedProcess, work: Callable[[Task], TaskResult] | None = None
+    ) -> None:
+        """Give a worker the next batch, and the `work` if it comes from another map."""
+        number = self.waiting.popleft()
+        self.workers[process.pipe] = (process, number)
+        with suppress(OSError):  # it was killed, which `collect` will notice
+            process.pipe.send((work, self.batches[number]))
 
     def retry(self, number: int) -> None:
         """Requeue a batch whose worker was killed."""
@@ -133,6 +164,6 @@ class WorkerPool(Generic[Task, TaskResult]):
         self.waiting.appendleft(number)
 
     def close(self) -> None:
-        """Terminate all workers."""
+        """Terminate the workers that are still busy."""
         for process, _ in self.workers.values():
             process.end()

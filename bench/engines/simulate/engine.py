@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import closing, contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -10,7 +10,7 @@ import msgspec
 from msgspec.structs import replace
 
 from bench._support.host.info import count_cores
-from bench._support.host.worker_pool import map_in_order
+from bench._support.host.worker_pool import WorkerPool, map_in_order
 from bench.engines.algorithm_engine import AlgorithmEngine, should_keep_events
 from bench.engines.base.interface import Finished, Job, Planned, Session, Settings
 from bench.engines.base.options import Options
@@ -46,8 +46,11 @@ class SimulateEngine(AlgorithmEngine):
     repeatable = takes_latency = supports_cluster = True
     options = AlgorithmEngine.options | list_options(Engines.SIMULATOR)
 
-    def __init__(self, spread: Callable[..., Iterator[Finished]] = map_in_order) -> None:
+    def __init__(
+        self, spread: Callable[..., Iterator[Finished]] = map_in_order, is_local: bool = True
+    ) -> None:
         self.spread = spread
+        self.is_local = is_local
 
     def check_sizes(self, sizes: Sequence[int]) -> None:
         if max(sizes) > MAX_SIMULATED_NODES:
@@ -94,17 +97,22 @@ class SimulateEngine(AlgorithmEngine):
     def play(self, scenario: Scenario) -> tuple[Execution, list[Event]]:
         return record(scenario)
 
+    @contextmanager
     def open(
         self,
         grids: Sequence[Settings],
         manifest: Mapping[str, Any],
         cluster: "Cluster | None" = None,
-    ) -> AbstractContextManager[Session]:
-        return nullcontext(SimulateEngine(cluster.map_in_order) if cluster else self)
+    ) -> Iterator[Session]:
+        if cluster is not None:
+            yield SimulateEngine(cluster.map_in_order, is_local=False)
+            return
+        with closing(WorkerPool()) as workers:
+            yield SimulateEngine(workers.map_in_order)
 
     def run(self, job: Job, planned: Sequence[Planned]) -> Iterator[Finished]:
         simulate = partial(simulate_trial, job)
-        if self.spread is map_in_order and should_run_inline(planned):
+        if self.is_local and should_run_inline(planned):
             return map(simulate, planned)
         return self.spread(simulate, planned)
 

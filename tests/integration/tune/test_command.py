@@ -30,7 +30,7 @@ Fixed.parameters = {}
 def tune(tmp_path, monkeypatch, capfd):
     """Return a function that runs the command in this process, without workers, and returns its JSON."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("bench.engines.simulate.engine.map_in_order", map)
+    monkeypatch.setattr("bench.engines.simulate.engine.should_run_inline", lambda _: True)
 
     def run(*words):
         cli.main(["tune", "-n", "3", "-t", "9", "--no-report", "--json", *words], standalone_mode=False)

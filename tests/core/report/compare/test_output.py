@@ -15,8 +15,8 @@ from bench.report.compare.output import (
     format_markdown,
     judge_comparison,
     make_json,
-    plot_ratios_by_cell,
 )
+from bench.report.compare.ratio_plot import plot_ratios_by_cell
 from bench.report.data.conditions import Conditions
 from bench.report.data.grouping import CellKey
 from bench.runs.storage.manifest import Manifest

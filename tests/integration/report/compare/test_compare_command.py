@@ -15,7 +15,8 @@ from bench.cli import cli
 from bench.errors import BadInputError
 from bench.report.compare.compare import compare_results, compare_runs
 from bench.report.compare.comparison import Comparison
-from bench.report.compare.output import changed_table, format_markdown, plot_ratios_by_cell
+from bench.report.compare.output import changed_table, format_markdown
+from bench.report.compare.ratio_plot import plot_ratios_by_cell
 from bench.report.data.load import load_results
 from bench.report.data.results import Results
 from bench.trial.row import SCHEMA
