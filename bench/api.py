@@ -178,9 +178,9 @@ def run(  # noqa: PLR0913 (the options of the command)
     `topology` also takes a networkx graph, and `latency` a data frame of round trips in ms: a
     square one, or one with the columns `source`, `destination` and `rtt_ms`.
 
-    It writes no report. `--cluster`, `--resume`, `--dry-run`, `--markdown` and `--json` exist only
-    on the command line, and `fewer_trials`, `first_election_heartbeats`, `section` and `brief` only
-    in a profile.
+    It writes no report. `--cluster`, `--resume`, `--dry-run`, `--against`, `--markdown` and
+    `--json` exist only on the command line, and `fewer_trials`, `first_election_heartbeats`,
+    `section` and `brief` only in a profile.
 
     Parameters:
         out: the directory of the results; by default a new one in `results`.
@@ -197,7 +197,7 @@ def run(  # noqa: PLR0913 (the options of the command)
         given["algorithms"] = list(algorithms)
     words = format_options(given | options)
     call = format_call(given | {"profile": profile or None, "for_": for_ or None})
-    budget = parse_time_budget(for_, words, report=False)
+    budget = parse_time_budget(for_, words)
     added = budget.options if budget else {}
     with loading_anew(_list_classes(given["algorithms"])):
         settings = choose_settings(words | added, profile)

@@ -131,11 +131,13 @@ def run(  # noqa: PLR0913
     dry_run: bool,
     span: str | None,
     markdown: str | None,
+    against: str | None,
     **given: Any,
 ) -> None:
     """Run elections under injected faults, and write a row for each trial, figures and a report.
     Without --profile, algorithms run under the conditions of make bench. Without -n and -f, they
     also get its further sizes and failure patterns, and its number of trials for each cell.
+    After an edit of an algorithm, the summary ends with what changed since the last such run.
     The exit code is 1 if a safety or liveness property was violated, or if no trial was valid.
     A violation under faults that the algorithm's model excludes is reported, but exits 0.
 
@@ -145,8 +147,10 @@ def run(  # noqa: PLR0913
     from bench.commands.progress import forecast
     from bench.commands.repeated_flags import repeats_flags
     from bench.commands.run import run_and_show
+    from bench.commands.run_outcome import Output
     from bench.runs.options.settings import choose_settings
     from bench.runs.options.stored_settings import check_resumed, settings_of
+    from bench.runs.plan.duration_estimate import estimate_report
     from bench.runs.plan.time_budget import parse_time_budget
     from bench.runs.start_or_resume import resume_run, start_run
     from bench.runs.storage.reader import find_run, read_manifest, read_rows
@@ -159,8 +163,12 @@ def run(  # noqa: PLR0913
     summary = Path(markdown) if markdown else None
     if summary:
         check_writable("markdown", summary)
+    # Now, while `results/latest` is not yet the new run
+    older = None if against is None else find_run(against)
+    if older is not None:
+        read_manifest(older)
     folder = find_run(out or "results/latest")
-    budget = parse_time_budget(span or "", options, not no_report)
+    budget = parse_time_budget(span or "", options)
     if resume:
         manifest = read_manifest(folder)
         settings = settings_of(manifest, options.get("algorithms", ""))
@@ -169,6 +177,8 @@ def run(  # noqa: PLR0913
     else:
         added = budget.options if budget else {}
         settings = choose_settings(options | added, profile or "", bool(cluster))
+    if budget and not no_report:
+        budget.report = estimate_report(settings)
     if dry_run:
         done = {row.trial for row in read_rows(folder)} if resume else set()
         click.echo(forecast(settings, done, budget, report=not no_report))
@@ -178,9 +188,8 @@ def run(  # noqa: PLR0913
         opened = resume_run(settings, folder, mixed)
     else:
         opened = start_run(settings, out or "", typed_command())
-    report = not no_report
-    project = "project" in options
-    sys.exit(run_and_show(opened, settings, as_json, report, machines, budget, summary, project))
+    output = Output(as_json, not no_report, summary, "project" in options, older)
+    sys.exit(run_and_show(opened, settings, output, machines, budget))
 
 
 @cli.command(short_help="Rerun one stored trial, or a whole run.")
@@ -205,6 +214,7 @@ def replay(
     Example: election-bench replay results/latest 17
     """
     from bench.commands.run import replay_and_show, run_and_show
+    from bench.commands.run_outcome import Output
     from bench.runs.engine_registry import check_local
     from bench.runs.options.stored_settings import settings_of
     from bench.runs.start_or_resume import describe_source_changes, start_run, warn_of_corrections
@@ -224,7 +234,7 @@ def replay(
             click.echo(f"election-bench: {change}", err=True)
     warn_of_corrections(find_run(folder))
     run = start_run(settings, "", typed_command())
-    sys.exit(run_and_show(run, settings, as_json, True, None, None))
+    sys.exit(run_and_show(run, settings, Output(as_json)))
 
 
 def read_trace_path(out: str | None) -> Path | None:

@@ -360,6 +360,11 @@ RUN_OPTIONS = {
         Flag("--no-report", "Write neither figures nor a report.", "switch"),
         in_trace=False,
     ),
+    "against": RunOption(
+        Role.CONTROL,
+        Flag("--against", "Say what changed since this run, and show both.", metavar="RUN"),
+        in_trace=False,
+    ),
     "markdown": RunOption(
         Role.CONTROL,
         Flag("--markdown", "Also append the summary table to this file.", may_be_empty=True),

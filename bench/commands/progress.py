@@ -11,8 +11,8 @@ import click
 from bench._support.plural import pluralize
 from bench._support.progress_clock import note_progress, progress_by_clock
 from bench.engines.base.interface import Planned, Settings
-from bench.runs.plan.duration_estimate import Estimate, read_pace
-from bench.runs.plan.time_budget import DEFAULT_REPORT_SECONDS, MIN_TRIALS, TimeBudget
+from bench.runs.plan.duration_estimate import Estimate, estimate_report, read_pace
+from bench.runs.plan.time_budget import MIN_TRIALS, TimeBudget
 from bench.runs.plan.trial_numbering import Schedule
 
 if TYPE_CHECKING:
@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
 MIN_PACE_SAMPLE_S = 0.5  # shorter batches say too little about an engine's speed
 DEFAULT_PROJECTION_SECONDS = 22.0  # unless an earlier run on this machine measured it
+# The start of processes, which no estimate has, can be most of a shorter run
+MIN_ANNOUNCED_S = 3.0
 
 
 def format_duration(seconds: float) -> str:
@@ -48,7 +50,7 @@ def describe_plan(trials: int, seconds: float, budget: TimeBudget | None = None)
 
 def estimate_tail(settings: Settings, report: bool) -> float:
     """Predict the seconds that a run needs after its last trial, for projections and report."""
-    seconds = read_pace("report", usual=DEFAULT_REPORT_SECONDS) if report else 0.0
+    seconds = estimate_report(settings) if report else 0.0
     if settings.project:
         seconds += read_pace("projection", usual=DEFAULT_PROJECTION_SECONDS)
     return seconds
@@ -137,7 +139,9 @@ class Progress:
             self.waiting[engine] = Estimate(missing, read_pace(engine))
         self.estimates = list(self.waiting.values())
         seconds = self.seconds_after_batch()
-        if total and self.bar is None:
+        if total and self.bar is None and seconds < MIN_ANNOUNCED_S and not self.budget:
+            click.echo(pluralize(total, "trial"), err=True)
+        elif total and self.bar is None:
             click.echo(describe_plan(total, seconds, self.budget), err=True)
         elif total and self.budget and self.bar is not None:
             self.bar.console.print(describe_plan(total, seconds, self.budget), highlight=False)

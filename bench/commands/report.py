@@ -13,7 +13,7 @@ from bench.commands.click_option_types import json_option, list_option, one_opti
 from bench.errors import BadInputError
 
 
-@click.command(short_help="Rebuild the report and figures of a stored run.")
+@click.command(short_help="Summarize a stored run, and rebuild its report and figures.")
 @click.argument("folders", metavar="[RUN]...", nargs=-1)
 @one_option(
     "-o",
@@ -71,14 +71,13 @@ def report(  # noqa: PLR0913 (the options of the command)
     exports: str | None,
     **choice: Any,
 ) -> None:
-    """Rebuild the figures and the report from the stored rows of RUN (default: results/latest).
+    """Print the summary of RUN (default: results/latest), and rebuild its figures and its report.
 
     If you name several runs, such as the parts of a cluster job, they are merged into a new run.
 
     Example: election-bench report results/latest --against results/before
     """
     from bench.report.data.frames import check_memory
-    from bench.report.page.html_report import build_report
     from bench.runs.merge import store_joined
     from bench.runs.storage.reader import find_run
     from bench.runs.storage.writer import Run
@@ -103,12 +102,40 @@ def report(  # noqa: PLR0913 (the options of the command)
     if are_several:
         check_memory(set(runs), is_merge=True)
     run = store_joined(runs, out or "", typed_command()) if are_several else Run(runs[0])
-    click.echo(build_report(run.folder, older, figures, advice))
-    if paper:
-        from bench.report.data.load import load_results
-        from bench.report.plots.paper import write_paper
+    _rebuild(run.folder.resolve(), older, figures, advice, paper)
 
-        click.echo(write_paper(load_results(run.folder, compact=True)))
+
+def _rebuild(folder: Path, older: Path | None, figures: bool, advice: bool, paper: bool) -> None:
+    """Print the summary of a run, then write its report and print that path."""
+    from bench.commands.summary import (
+        drawing_despite_closed_output,
+        print_changes,
+        print_summary,
+        print_systems,
+    )
+    from bench.report.compare.since import describe_since, read_against
+    from bench.report.data.load import load_for_report
+
+    results = load_for_report(folder, is_compared=older is not None)
+    against = None if older is None else read_against(older, results)
+
+    def draw() -> list[Path]:
+        from bench.report.page.html_report import build_report
+
+        written = [build_report(results, against, figures, advice)]
+        if paper:
+            from bench.report.plots.paper import write_paper
+
+            written.append(write_paper(results))
+        return written
+
+    with drawing_despite_closed_output(draw):
+        print_systems(results)
+        print_summary(results)
+        if against is not None:
+            print_changes(describe_since(against.comparison))
+    for path in draw():
+        click.echo(path)
 
 
 def _refuse_given(options: dict[str, Any], reason: str) -> None:

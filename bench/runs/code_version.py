@@ -63,6 +63,50 @@ class CodeVersion(NamedTuple):
         return changes
 
 
+def has_other_code(before: Manifest, after: Manifest, aliases: Mapping[str, str]) -> bool:
+    """Return whether some algorithms differ. `aliases` maps their names in `after` to `before`."""
+    newer = CodeVersion.stored_in(after).select(aliases)
+    return bool(CodeVersion.stored_in(before).list_changes(newer))
+
+
+def list_untyped_parameters(
+    before: Manifest, after: Manifest, aliases: Mapping[str, str]
+) -> dict[str, set[str]]:
+    """Return the parameters of each edited algorithm that the user has set in neither run.
+
+    Their values belong to the code, so they do not keep the cells of two runs apart. The algorithms
+    have their names in `before`.
+    """
+    untyped = dict[str, set[str]]()
+    for new, old in aliases.items():
+        measured = {*before.measured.get(old, ()), *after.measured.get(new, ())}
+        if measured and has_other_code(before, after, {new: old}):
+            untyped[old] = measured - _list_typed(before, old) - _list_typed(after, new)
+    return untyped
+
+
+def _list_typed(manifest: Manifest, algorithm: str) -> set[str]:
+    """Return the parameters of an algorithm that the user or a profile has set."""
+    grids = manifest.settings.grids if manifest.settings else ()
+    stored = {name for grid in grids for name in grid.parameters.get(algorithm, ())}
+    return stored.difference(manifest.measured.get(algorithm, ()))
+
+
+def list_changed_measured(
+    before: Manifest, after: Manifest, aliases: Mapping[str, str]
+) -> list[str]:
+    """List the untyped parameters whose values differ, such as `Slow.timeout (5 → 20)`."""
+    untyped = list_untyped_parameters(before, after, aliases)
+    changes = []
+    for new, old in aliases.items():
+        for name in sorted(untyped.get(old, ())):
+            was = before.measured.get(old, {}).get(name, "the default")
+            now = after.measured.get(new, {}).get(name, "the default")
+            if normalize_value(was) != normalize_value(now):
+                changes.append(f"{old.rpartition(':')[2]}.{name} ({was} → {now})")
+    return changes
+
+
 def list_built_in_files(algorithm: str) -> frozenset[str]:
     """Load an algorithm, and list the files below `algorithms/` that count as part of it."""
     own = find_sources(algorithm) if algorithm in ALGORITHMS else {}

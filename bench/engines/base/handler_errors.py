@@ -1,6 +1,7 @@
 """Report a handler that raises or does not return, in the same words on all engines."""
 
 import os
+import re
 
 from algorithms.model import Node, Position
 from bench.engines.base.node_factory import NodeFactory
@@ -18,6 +19,8 @@ from bench.trial.loader.tracebacks import name_error as name_error
 from bench.trial.scenario import Scenario
 
 HANDLER_ERRORS = (Exception, SystemExit, HandlerTimeoutError)  # all that a handler may do wrong
+RAISED = re.compile(r" raised (\w+).*\(([^()]+, line \d+)\)$", re.DOTALL)
+NUMBER = re.compile(r"\d[\d,.]*")
 
 
 def make_exception(
@@ -67,6 +70,16 @@ def format_handler_error(
         return f"{node} sent over port {unknown}, which it does not have, at {event}"
 
     return f"{node} raised {name_error(error)} at {event}{line}"
+
+
+def identify_error(text: str) -> tuple[str, ...]:
+    """Return a key that is equal for one error in several trials, whichever node and event it hit.
+
+    That is the class and the line of an exception, or else the text without its numbers.
+    """
+    if raised := RAISED.search(text):
+        return raised.groups()
+    return (NUMBER.sub("", text),)
 
 
 def find_line(node_class: type[Node], error: BaseException) -> tuple[str, str]:

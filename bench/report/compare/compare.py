@@ -30,6 +30,7 @@ from bench.report.compare.exact_counts import compare_counts
 from bench.report.compare.failures import compare_outcomes, compare_safety
 from bench.report.compare.notes import (
     list_edited,
+    list_edited_files,
     list_other_networks,
     note_conditions,
     note_renames,
@@ -160,6 +161,7 @@ def compare_results(before: Results, after: Results) -> Comparison:
         largest_noisy_rise=max(noisy, key=lambda it: it.after - it.before, default=None),
         caveats=caveats,
         other_networks=list_other_networks(before, after),
+        edited_files=list_edited_files(before, after, aliases),
         one_sided=find_one_sided(before, after, shared),
         outcomes=list(compare_outcomes(before, after)),
     )

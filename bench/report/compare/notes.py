@@ -18,7 +18,7 @@ from bench.report.data.winners import list_winner_measures
 from bench.report.narrative.hosts_network import list_hosts
 from bench.report.table.cells import list_cells
 from bench.run_options import name_flag
-from bench.runs.code_version import CodeVersion
+from bench.runs.code_version import CodeVersion, list_changed_measured
 from bench.trial.format_names_and_units import format_ms
 from bench.trial.loader.checksums import find_changed
 from bench.trial.network.measurements import GivenGraph, Measurement, is_same_network
@@ -32,10 +32,12 @@ def note_conditions(before: Results, after: Results, aliases: dict[str, str]) ->
     if machines[0] != machines[1] and not before.simulated:
         notes.append(f"other machines: {'; '.join(machines)}")
     old, new = _pair_versions(before, after, aliases)
-    if changed := old.list_changed_files(new):
+    if changed := list_edited_files(before, after, aliases):
         notes.append(f"other code: {', '.join(changed)}")
     if defaults := old.list_changed_defaults(new):
         notes.append(f"other defaults: {', '.join(defaults)}")
+    if values := list_changed_measured(before.metadata, after.metadata, aliases):
+        notes.append(f"other measured values: {', '.join(values)}")
     if files := list_other_networks(before, after):
         notes.append(f"another network under the same name: {', '.join(files)}")
     has_wall_times = all(depends_on_load(run.trials) for run in (before, after))
@@ -59,6 +61,12 @@ def list_edited(before: Results, after: Results, aliases: dict[str, str]) -> set
     old, new = _pair_versions(before, after, aliases)
     users = (old.sources.keys() & new.sources.keys()) - ALGORITHMS.keys()
     return {name for name in users if find_changed({name: old.sources[name]}, new.sources)}
+
+
+def list_edited_files(before: Results, after: Results, aliases: dict[str, str]) -> list[str]:
+    """List the files of the algorithms that differ between two runs."""
+    old, new = _pair_versions(before, after, aliases)
+    return old.list_changed_files(new)
 
 
 def list_other_networks(before: Results, after: Results) -> list[str]:

@@ -144,7 +144,7 @@ def judge_comparison(comparison: Comparison) -> Verdict:
             reasons += _describe_noisy_failure(comparison)
         return Verdict(Decision.INCONCLUSIVE, "; ".join(reasons))
     reason = f"no regression in {len(comparison.counted):,} compared values"
-    return Verdict(Decision.PASS, "; ".join([reason, *_list_caveats(comparison)]))
+    return Verdict(Decision.PASS, "; ".join([reason, *list_caveats(comparison)]))
 
 
 def _describe_regression(comparison: Comparison, change: ComparedValue) -> str:
@@ -168,7 +168,7 @@ def _list_context(comparison: Comparison, worst: ComparedValue) -> Iterator[str]
         yield f"the network has changed, too: {', '.join(comparison.other_networks)}"
 
 
-def _list_caveats(comparison: Comparison) -> Iterator[str]:
+def list_caveats(comparison: Comparison) -> Iterator[str]:
     """Yield what a PASS does not rule out."""
     if slower := sum(change.verdict is Difference.SLOWER for change in comparison.shown):
         yield f"{slower} slower, which does not fail"

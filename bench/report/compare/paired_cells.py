@@ -6,6 +6,7 @@
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from dataclasses import replace
+from functools import cache
 from itertools import product
 from pathlib import PurePath
 from typing import NamedTuple
@@ -31,11 +32,13 @@ from bench.report.data.grouping import (
 )
 from bench.report.data.results import Results
 from bench.run_options import CONDITION_OPTIONS, name_flag
+from bench.runs.code_version import list_untyped_parameters
 from bench.runs.storage.rerun_commands import format_resume
 from bench.trial.execution_record import StopReason
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.spec import read_fault
 from bench.trial.labels import pair
+from bench.trial.parameter_units import join_parameters, split_parameters
 
 ADVICE = "repeat one with the options of the other, or give both to report to see them side by side"
 SWEEP_ADVICE = "to compare parameters, give both values in one run: --param ALGORITHM.NAME=OLD,NEW"
@@ -128,7 +131,24 @@ def _restate_runs(run: Results, other: Results, aliases: dict[str, str]) -> tupl
         fault_spec=map_faults(other.trials, lambda fault: spellings.get(fault.key, fault.text)),
     )
     other = replace(other, trials=respelled)
+    untyped = list_untyped_parameters(run.metadata, other.metadata, aliases)
+    run, other = _omit_parameters(run, untyped), _omit_parameters(other, untyped)
     return restate_detector(run, other), restate_detector(other, run)
+
+
+def _omit_parameters(run: Results, omitted: dict[str, set[str]]) -> Results:
+    """Return a run whose trials lack some parameters, which are given by algorithm."""
+    if not omitted:
+        return run
+
+    @cache
+    def omit(algorithm: str, text: str) -> str:
+        names = omitted.get(algorithm, ())
+        values = split_parameters(text)
+        return join_parameters({name: values[name] for name in values if name not in names})
+
+    parameters = list(map(omit, run.trials["algorithm"], run.trials["parameters"]))
+    return replace(run, trials=run.trials.assign(parameters=parameters))
 
 
 def _check_has_trials(run: Results) -> None:

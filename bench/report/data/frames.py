@@ -73,6 +73,11 @@ def count_stored_bytes(folder: Path) -> int:
     return sum(path.stat().st_size for path in tables if os.path.isfile(path))
 
 
+def is_large(folder: Path) -> bool:
+    """Return whether a run is so large that compact frames pay."""
+    return count_stored_bytes(folder) >= MIN_COMPACT_BYTES
+
+
 def _count_stored_trials(folder: Path) -> int:
     """Count the rows of `trials.csv` without parsing them; its reader reports any damage."""
     path = folder / "trials.csv"
@@ -102,11 +107,10 @@ def stream_frames(folder: Path, finished: bool, compact: bool) -> Frames | None:
 
     With `compact`, a large run gets compact frames (see `make_frames`).
     """
-    is_large = count_stored_bytes(folder) >= MIN_COMPACT_BYTES
     try:
         rows = _stream_rows(folder / "trials.csv", read_trials_layout(folder), finished)
         counts = _stream_rows(folder / "kinds.csv", KINDS_TABLE, finished)
-        frames = make_frames(rows, counts, compact and is_large)
+        frames = make_frames(rows, counts, compact and is_large(folder))
     except IrregularTableError:
         return None
     if not frames.trials["trial"].is_unique or frames.kinds.duplicated(["trial", "kind"]).any():

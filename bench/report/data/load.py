@@ -113,6 +113,13 @@ def load_results(
     return results
 
 
+def load_for_report(folder: Path, is_compared: bool) -> Results:
+    """Read a run for its summary and its page, which may show how it compares with another."""
+    # A report of a partly readable run must not replace a complete one
+    # Compact times have fewer digits, and could give another verdict than `compare` does
+    return load_results(folder, complete=True, compact=not is_compared)
+
+
 def _read_frames(folder: Path, manifest: Manifest, complete: bool, compact: bool) -> Frames:
     """Read the tables of a run in chunks, or else with the reader that tolerates damage."""
     finished = bool(manifest.finished)

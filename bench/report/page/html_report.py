@@ -1,18 +1,16 @@
 """Build the HTML report of a run, with its figures, from stored rows alone."""
 
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command, format_invocation
-from bench.errors import BadInputError
 from bench.report.compare.by_algorithm import describe_algorithms
-from bench.report.compare.compare import compare_results
+from bench.report.compare.comparison import Comparison
 from bench.report.compare.output import judge_comparison
-from bench.report.compare.paired_cells import overlay_runs
-from bench.report.data.load import load_results
+from bench.report.compare.since import Against, read_against
+from bench.report.data.load import load_for_report
 from bench.report.data.points import list_points, name_point
 from bench.report.data.results import Results
 from bench.report.data.winners import list_measures
@@ -131,12 +129,8 @@ def _view_open_part(results: Results) -> dict[str, Any]:
     }
 
 
-def _view_comparison(older: Results, newer: Results, is_whole: bool) -> dict[str, Any]:
+def _view_comparison(comparison: Comparison) -> dict[str, Any]:
     """Return the verdict of `compare`, and its line for each algorithm that changed."""
-    comparison = compare_results(older, newer)
-    if not is_whole:  # the lost rows may be those that show a regression
-        gap = f"{older.folder.name} has rows that are missing or cannot be read"
-        comparison = replace(comparison, gaps=[gap, *comparison.gaps])
     return {"verdict": judge_comparison(comparison), "lines": describe_algorithms(comparison)}
 
 
@@ -182,7 +176,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
 
 def build_report(
     run: Path | Results,
-    against: Path | Results | None = None,
+    against: Path | Against | None = None,
     every: bool = False,
     advice: bool = False,
 ) -> Path:
@@ -200,15 +194,15 @@ def build_report(
     Raises:
         BadInputError: if `run` or `against` is not a run, or cannot be read.
     """
-    # A report of a partly readable run must not replace a complete one
-    # Compact times have fewer digits, and could give another verdict than `compare` does
-    newer = _load(run, complete=True, compact=against is None)
-    older, is_whole = (None, True) if against is None else _load_older(against)
-    results = newer if older is None else overlay_runs(newer, older)
+    if isinstance(run, Path):
+        run = load_for_report(run.resolve(), is_compared=against is not None)
+    if isinstance(against, Path):
+        against = read_against(against.resolve(), run)
+    results = run if against is None else against.overlaid
     folder = results.folder
     with draw_in_background(results, every) as wait:
         context = _make_context(results, advice)
-        context["comparison"] = older and _view_comparison(older, newer, is_whole)
+        context["comparison"] = against and _view_comparison(against.comparison)
         write_summary(results)
         context["figures"] = group_by_place(wait())
     if every:
@@ -219,20 +213,6 @@ def build_report(
     page = folder / "report.html"
     replace_file(page, render_page(context).encode())
     return page
-
-
-def _load(run: Path | Results, complete: bool = False, compact: bool = False) -> Results:
-    if isinstance(run, Path):
-        return load_results(run.resolve(), complete=complete, compact=compact)
-    return run
-
-
-def _load_older(run: Path | Results) -> tuple[Results, bool]:
-    """Read what is left of the run to compare with, and return whether that is all of it."""
-    try:
-        return _load(run, complete=True), True
-    except BadInputError:
-        return _load(run), False
 
 
 def _write_race(folder: Path, matrices: list[Matrix]) -> None:

@@ -54,8 +54,9 @@ def describe_measured_values(results: Results) -> Iterator[str]:
     Someone who edits a default in a copy of a built-in algorithm would otherwise see no effect.
     """
     measured = results.metadata.measured
+    own = [algorithm for algorithm in measured if algorithm not in ALGORITHMS]
     # By its file, since a copy has the name of its original
-    for algorithm, label in unique_labels(measured).items():
+    for algorithm, label in unique_labels(own).items():
         values = join_names([f"{name}={text}" for name, text in measured[algorithm].items()])
         how = "--param or a subclass overrides a measured value"
         yield f"{label} is measured with {values}, in place of its defaults; {how}."

@@ -1,17 +1,25 @@
 """List what went wrong anywhere in a run. Every output shows these, whatever size it shows."""
 
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Hashable, Iterator
+from itertools import islice
 from typing import NamedTuple
 
 import pandas as pd
 
 from algorithms import ALGORITHMS
 from bench._support.plural import pluralize
+from bench._support.shell_commands import format_command
+from bench.engines.base.handler_errors import identify_error
 from bench.report.data.classification import Outcome, mark_outcome
 from bench.report.data.grouping import CELL_COLUMNS, mark_every_cut, mark_faults
 from bench.report.data.results import Results, keep_rows
 from bench.report.narrative.clocks import name_clocks
-from bench.report.narrative.run_metadata import format_busy_machine, format_unfinished
+from bench.report.narrative.run_metadata import (
+    format_busy_machine,
+    format_unfinished,
+    shorten_run_path,
+)
 from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.format_names_and_units import fault_title, format_availability, name_some
 from bench.trial.withheld import explain_withheld
@@ -25,6 +33,7 @@ class RunWarning(NamedTuple):
     text: str
     is_error: bool = False  # whether it shows a bug, rather than a result or a limit
     is_tally: bool = False  # whether it counts trials, which a matrix of real systems shows too
+    is_exception: bool = False  # whether it quotes a node's exception
 
 
 def list_warnings(results: Results, counts_failures: bool = True) -> Iterator[RunWarning]:
@@ -33,10 +42,8 @@ def list_warnings(results: Results, counts_failures: bool = True) -> Iterator[Ru
     for part in (book, results.cuts.select(~results.cuts.trials["real"])):
         if part.trials["broken"].any():
             yield RunWarning(f"{describe_violations(part)}.", is_error=True)
-    valid = results.valid
-    errors = [error for error in valid.loc[~valid["real"], "error"].unique() if error]
-    for error in errors[:MAX_NAMED_CELLS]:
-        yield RunWarning(f"A node raised an exception: {error}")
+    for exception in describe_exceptions(results):
+        yield RunWarning(exception, is_exception=True)
     failures = explain_no_leader(results) or (counts_failures and describe_failures(results))
     for text in (failures, describe_livelocks(book), results.left_out):
         if text:
@@ -52,6 +59,21 @@ def list_warnings(results: Results, counts_failures: bool = True) -> Iterator[Ru
         if text:
             yield RunWarning(text)
     yield from map(RunWarning, describe_searches(results))
+
+
+def describe_exceptions(results: Results) -> Iterator[str]:
+    """Yield the first few exceptions of nodes, each once, with a command that shows it."""
+    valid = results.valid
+    has_raised = ~valid["real"] & (valid["error"] != "")
+    raised = valid.loc[has_raised, ["n", "trial", "algorithm", "error"]]
+    groups = defaultdict[Hashable, list[tuple[int, int, str]]](list)
+    for n, trial, algorithm, error in raised.itertuples(index=False, name=None):
+        groups[algorithm, identify_error(error)].append((n, trial, error))
+    for trials in islice(groups.values(), MAX_NAMED_CELLS):
+        _, trial, error = min(trials)
+        count = pluralize(len(trials), "trial")
+        command = format_command("trace", shorten_run_path(results.folder), trial)
+        yield f"A node raised an exception in {count}: {error}; inspect: {command}"
 
 
 def describe_unpaired(book: Results) -> str | None:
@@ -156,8 +178,10 @@ def explain_no_leader(results: Results) -> str:
         return f"{text}; choose another target for the fault"
     errors = (trials["stop"] == StopReason.ERROR).sum()
     if errors:
-        first = next(filter(None, trials["error"]), "")
-        return f"{nobody}: {errors:,} ended in an error ({first})"
+        text = f"{nobody}: {errors:,} ended in an error"
+        # That of a node has a warning of its own
+        first = next(filter(None, trials.loc[trials["real"], "error"]), "")
+        return f"{text} ({first})" if first else text
     if (trials["no_majority"] & mark_faults(trials, lambda fault: fault.is_final)).all():
         return f"{nobody}: no majority was left alive"
     if (trials["stop"] == StopReason.HORIZON).all() and (trials["guard"] == "").any():

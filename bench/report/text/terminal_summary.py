@@ -26,7 +26,7 @@ GAP = " "
 Group = list[GridColumn]  # under one heading
 
 
-def summary_table(run: Path | Results, width: int = 80) -> Table:
+def summary_table(run: Path | Results, width: int = 80, has_exceptions: bool = True) -> Table:
     """Return what ends a run, for a terminal of `width` characters.
 
     The rows are the lines of its findings and grids, and the caption has the notes and warnings.
@@ -35,7 +35,7 @@ def summary_table(run: Path | Results, width: int = 80) -> Table:
         BadInputError: if `run` is not the directory of a run, or cannot be read.
     """
     results = run if isinstance(run, Results) else load_results(run.resolve())
-    blocks = list_blocks(results, is_brief=True)
+    blocks = list_blocks(results, is_brief=True, has_exceptions=has_exceptions)
     texts = [block for block in blocks if isinstance(block, Entry)]
     titles = [line for it in texts if it.tone is Tone.TITLE for line in _wrap_title(it.text, width)]
     findings = [block for block in blocks if isinstance(block, Finding)]

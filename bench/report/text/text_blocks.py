@@ -29,7 +29,9 @@ from bench.report.table.warnings import list_warnings
 Block = Entry | Grid | Finding
 
 
-def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
+def list_blocks(
+    results: Results, is_brief: bool = False, has_exceptions: bool = True
+) -> list[Block]:
     """List the tables of a run, its findings, notes and warnings.
 
     A brief summary follows the command that has the conditions, so it only has a headline. If the
@@ -61,7 +63,8 @@ def list_blocks(results: Results, is_brief: bool = False) -> list[Block]:
     # In the terminal, the findings say who failed
     is_said = is_brief and (results.systems.trials.empty or sweep.is_complete)
     warnings = list_warnings(results, counts_failures=not is_said)
-    return blocks + [Entry(warning.text, Tone.FAILURE) for warning in warnings]
+    shown = [it for it in warnings if has_exceptions or not it.is_exception]
+    return blocks + [Entry(warning.text, Tone.FAILURE) for warning in shown]
 
 
 def _list_sweep_blocks(sweep: AxisSummary, is_brief: bool) -> Iterator[Block]:

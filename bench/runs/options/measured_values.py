@@ -22,7 +22,7 @@ from bench.runs.options.timeout_room import (
 )
 from bench.runs.parse_options import parse_assignments, parse_names
 from bench.runs.plan.parameter_sweep import list_combinations
-from bench.trial.resolve import is_users_code, load_node_classes, parse_parameters
+from bench.trial.resolve import load_node_classes, parse_parameters
 
 
 def add_measured_values(flagged: Table, typed: Sequence[Assignment]) -> Table:
@@ -112,12 +112,18 @@ def list_shortened(settings: Settings, typed: Sequence[Assignment]) -> Iterator[
 
 
 def collect_measured(settings: Settings) -> dict[str, dict[str, str]]:
-    """Return the measured values that a run uses in place of the defaults of users' classes."""
+    """Return the values that a run takes from the code of its algorithms, in place of defaults."""
     collected = dict[str, dict[str, str]]()
-    for owner, node_class in load_node_classes(filter(is_users_code, settings.names)).items():
+    for owner, node_class in load_node_classes(settings.names).items():
         grids = [grid for grid in settings.grids if owner in grid.algorithms]
-        for name, text in sorted(read_measured(node_class).items()):
-            is_used = all(grid.parameters.get(owner, {}).get(name) == text for grid in grids)
+        stored = [grid.parameters.get(owner, {}) for grid in grids]
+        measured = read_measured(node_class)
+        heartbeat = find_heartbeat(node_class)
+        others = [Assignment(owner, *it) for it in stored[0].items() if it[0] != heartbeat]
+        deltas = list_deltas({"delta": grids[0].delta})
+        measured |= _shorten_heartbeat(node_class, measured, others, deltas)
+        for name, text in sorted(measured.items()):
+            is_used = all(values.get(name) == text for values in stored)
             if is_used and text != node_class.parameters[name].default:
                 collected.setdefault(owner, {})[name] = text
     return collected

@@ -13,10 +13,11 @@ from pathlib import Path
 import msgspec
 
 from bench._support.host.info import count_cores, cpu_name
-from bench.engines.base.interface import Planned
+from bench.engines.base.interface import Planned, Settings
 from bench.runs.engine_registry import get_engine
 from bench.runs.plan.median_trials import choose_cells
 from bench.runs.plan.trial_numbering import Schedule
+from bench.runs.storage.sibling_runs import list_manifests
 from bench.runs.storage.tolerant_csv_reader import read_file
 from bench.trial.faults.cut_shapes import EVERY
 from bench.trial.faults.spec import read_fault
@@ -29,24 +30,38 @@ MAX_EXPONENT = 2  # of n, in the time of a trial that is extrapolated
 # To record, pass and store a trial's events takes as long as so many simulations of it [measured]
 LOG_COST = 5
 MAX_LOGGED_CPU_S = 0.4  # a longer simulation has too many events for a log
+MAX_PACE_RUNS = 50  # the newest ones, in which a pace is looked for
+REPORT_S = 0.5
+REPORT_S_PER_ROOT_CELL = 0.15
+REPORT_S_PER_TRIAL = 1e-4
 
 
 def read_pace(what: str, home: Path = Path("results"), usual: float = 1.0) -> float:
-    """Return the ratio of actual to predicted time for an engine's trials.
+    """Return the ratio of actual to predicted time for an engine's trials, or for `drawing`.
 
-    For `report` and `projection`, return its duration in seconds. The value comes from the newest
-    run on this machine that has one.
+    For `projection`, return its duration in seconds. The value comes from the newest run on this
+    machine that has one.
     """
-    found = list[tuple[float, float]]()
-    for path in home.glob("[!.]*/manifest.json"):
+    for path in list_manifests(home)[:MAX_PACE_RUNS]:
         # Anything may lie in its place
         with suppress(OSError, ValueError, LookupError, TypeError, RecursionError):
-            past = msgspec.json.decode(read_file(path))
-            pace = past["pace"][what]
+            past = msgspec.json.decode(read_file(Path(path)))
+            pace: float = past["pace"][what]
             if past["machine"]["cpu"] == cpu_name() and 0 < pace < 1e6:
-                found.append((path.stat().st_mtime, pace))
-    _, newest = max(found, default=(0.0, usual))
-    return newest
+                return pace
+    return usual
+
+
+def predict_report(settings: Settings) -> float:
+    """Predict the seconds of a run's summary and report, at a pace of 1."""
+    schedule = Schedule(settings, {})
+    cells = len(schedule.count_cells())
+    return REPORT_S + REPORT_S_PER_ROOT_CELL * math.sqrt(cells) + REPORT_S_PER_TRIAL * len(schedule)
+
+
+def estimate_report(settings: Settings) -> float:
+    """Predict the seconds of a run's summary and report on this machine."""
+    return read_pace("drawing") * predict_report(settings)
 
 
 def extrapolate(seconds_by_size: dict[int, float], n: int) -> float:

@@ -10,12 +10,9 @@ from typing import Any
 
 from bench.errors import reading
 from bench.runs.parse_options import parse_int
-from bench.runs.plan.duration_estimate import read_pace
 from bench.trial.network.latency import seconds
 
 MIN_TRIALS = 5  # of every cell, however short the time is
-# Seconds for a report, unless an earlier run on this machine measured it
-DEFAULT_REPORT_SECONDS = 8.0
 # The fraction of the budget that one turn may take. Compared with that, the start-up cost of a turn
 # (processes, workers, warm-ups) is small
 MAX_TURN_FRACTION = 0.1
@@ -27,12 +24,12 @@ class TimeBudget:
     No cell gets more than `max_trials` trials; 0 means no limit.
     """
 
-    def __init__(self, text: str, most: int = 0, report: bool = True) -> None:
+    def __init__(self, text: str, most: int = 0) -> None:
         with reading("--for"):
             self.given = seconds(text)
         self.end = time.monotonic() + self.given
         self.max_trials = most
-        self.report = read_pace("report", usual=DEFAULT_REPORT_SECONDS) if report else 0.0
+        self.report = 0.0  # the seconds that are set aside for it
         # A new run plans no more than each cell gets anyway
         self.options = {} if most else {"trials": str(MIN_TRIALS)}
 
@@ -66,9 +63,9 @@ class TimeBudget:
             each += min(fitting, max(MIN_TRIALS, int(more * longer)))
 
 
-def parse_time_budget(text: str, options: Mapping[str, Any], report: bool) -> TimeBudget | None:
+def parse_time_budget(text: str, options: Mapping[str, Any]) -> TimeBudget | None:
     """Parse the value of `--for`; return None if it is empty."""
     if not text:
         return None
     most = parse_int("trials", options["trials"], 1) if "trials" in options else 0
-    return TimeBudget(text, most, report)
+    return TimeBudget(text, most)

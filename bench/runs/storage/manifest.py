@@ -101,7 +101,7 @@ class Manifest(Struct):
     one_shot: list[str] = []  # the algorithms that the suite restarts after a crash
     own_heartbeats: list[str] = []  # the users' algorithms that run no failure detector
     defaults: dict[str, dict[str, str]] = {}  # of the parameters of users' algorithms
-    measured: dict[str, dict[str, str]] = {}  # the values that those declare and ran with instead
+    measured: dict[str, dict[str, str]] = {}  # the values that algorithms declare and ran with
     # For `--ids best` and `worst`, the algorithms whose case was found by a search
     searched: dict[str, list[str]] = {}
     measurements: dict[str, Measurement] = {}  # what the latency files held, by name

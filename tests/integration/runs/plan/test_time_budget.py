@@ -81,13 +81,11 @@ def take_turns(patience: TimeBudget, fewest: int, pace: float, monkeypatch: pyte
 
 
 def test_turns_fill_the_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert take_turns(TimeBudget("60s", report=False), 0, 20, monkeypatch) == [0, MIN_TRIALS], (
-        "however short the time is"
-    )
-    assert take_turns(TimeBudget("60s", report=False), 0, 1, monkeypatch)[-1] == 60
-    assert take_turns(TimeBudget("60s", report=False), 0, 0.01, monkeypatch)[-1] >= 5999
-    assert take_turns(TimeBudget("10s", report=False), 30, 1, monkeypatch)[-1] == 40, "it goes on from there"
-    assert take_turns(TimeBudget("60s", 12, report=False), 0, 1, monkeypatch) == [0, 5, 11, 12]
+    assert take_turns(TimeBudget("60s"), 0, 20, monkeypatch) == [0, MIN_TRIALS], "however short the time is"
+    assert take_turns(TimeBudget("60s"), 0, 1, monkeypatch)[-1] == 60
+    assert take_turns(TimeBudget("60s"), 0, 0.01, monkeypatch)[-1] >= 5999
+    assert take_turns(TimeBudget("10s"), 30, 1, monkeypatch)[-1] == 40, "it goes on from there"
+    assert take_turns(TimeBudget("60s", 12), 0, 1, monkeypatch) == [0, 5, 11, 12]
 
 
 @pytest.mark.parametrize("wrong", ["90", "soon", "-3s", "2 days"])

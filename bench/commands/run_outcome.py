@@ -1,0 +1,181 @@
+"""Show the outcome of a finished run: first the answer, and then the slower figures."""
+
+import sys
+import time
+from itertools import chain
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple, TextIO
+
+import click
+
+from bench._support.ci_output import append_markdown
+from bench._support.escaping import escape_markdown
+from bench._support.progress_clock import note_progress
+from bench._support.shell_commands import format_command
+from bench.commands.exit_codes import classify_error
+from bench.commands.failures import print_failures
+from bench.commands.progress import MIN_ANNOUNCED_S
+from bench.commands.summary import (
+    drawing_despite_closed_output,
+    print_changes,
+    print_summary,
+    print_systems,
+)
+from bench.engines.base.interface import Settings
+from bench.runs.plan.duration_estimate import estimate_report, predict_report
+from bench.runs.previous_run import find_run_before_edit
+from bench.runs.run_verdict import RunVerdict
+from bench.runs.run_warnings import format_exclusions
+from bench.runs.start_or_resume import describe_source_changes
+from bench.runs.storage.reader import stored_events
+from bench.runs.storage.writer import Run
+
+if TYPE_CHECKING:
+    from bench.report.compare.since import Against
+    from bench.report.data.results import Results
+
+DRAWING = "drawing figures and report"
+
+
+class Output(NamedTuple):
+    """What a run prints and writes, besides its rows."""
+
+    as_json: TextIO | None = None  # gets the rows, in place of the summary
+    report: bool = True
+    markdown: Path | None = None
+    projections: bool = False
+    against: Path | None = None
+
+
+class RunOutcome:
+    """The steps after a run's last trial."""
+
+    def __init__(self, run: Run, settings: Settings, output: Output, verdict: RunVerdict) -> None:
+        self.run = run
+        self.settings = settings
+        self.output = output
+        self.verdict = verdict
+        self.began = time.monotonic()
+        self.has_summary = output.report and not output.as_json
+        self.is_brief = settings.brief and self.has_summary
+        self.results: Results | None = None
+        self.against: Against | None = None
+        self.changes = list[str]()  # the lines on what changed
+
+    def show(self, headline: str) -> None:
+        """Print the `headline`, the summary and what changed; then write the report."""
+        self.run.write_manifest()
+        self.read_results()
+        with drawing_despite_closed_output(self.write_files):
+            click.echo(headline, err=True)
+            self.print_warnings()
+            self.print_tables()
+            self.print_failures()
+            self.print_changes()
+        self.write_files()
+        if not self.output.as_json:
+            self.print_paths()
+
+    def read_results(self) -> None:
+        """Load the rows, if anything needs them: `--no-report` alone does without pandas."""
+        output = self.output
+        has_table = (self.verdict.has_real_systems or output.projections) and not output.as_json
+        if output.report or output.markdown or output.against or has_table:
+            from bench.report.data.load import load_results
+
+            self.results = load_results(self.run.folder, compact=output.against is None)
+
+    def print_warnings(self) -> None:
+        """Print warnings about the trials, about changed code, and about what was skipped."""
+        manifest = self.run.manifest
+        changes = chain(*(describe_source_changes(manifest, it) for it in self.settings.names))
+        for notice in (*self.verdict.notices.messages(self.is_brief), *dict.fromkeys(changes)):
+            click.echo(f"election-bench: {notice}", err=True)
+        for reason in manifest.skipped:
+            click.echo(f"SKIPPED {reason}", err=True)
+        if not self.is_brief:
+            for line in format_exclusions(manifest.not_applicable):
+                click.echo(line, err=True)
+
+    def print_tables(self) -> None:
+        if self.results is None or self.output.as_json:
+            return
+        print_systems(self.results)
+        if self.has_summary:
+            print_summary(self.results, has_exceptions=False)  # they are among the failures
+        if self.output.projections:
+            from bench.report.text.terminal_summary import print_projections
+
+            print_projections(self.results)
+
+    def print_failures(self) -> None:
+        print_failures(self.run, self.verdict.list_failures())
+        if reason := self.verdict.no_valid_trial_reason():
+            click.echo(f"election-bench: {reason}", err=True)
+
+    def print_changes(self) -> None:
+        """Print what changed since the run that `--against` names, or since the last edit."""
+        older = self.output.against
+        if older is None and self.has_summary:
+            older = find_run_before_edit(self.run.folder, self.run.manifest)
+        if older is not None:
+            self.changes = self.compare_with(older)
+        if self.output.as_json:
+            for line in self.changes:
+                click.echo(f"election-bench: {line}", err=True)
+        else:
+            print_changes(self.changes)
+
+    def compare_with(self, older: Path) -> list[str]:
+        """Return the lines on what changed. No failure here changes the exit code of the run."""
+        from bench.report.compare.since import compare_with_run, describe_since, read_against
+
+        assert self.results is not None
+        try:
+            if self.output.against and self.output.report:
+                self.against = read_against(older, self.results)
+                return describe_since(self.against.comparison)
+            return describe_since(compare_with_run(older, self.results))
+        except Exception as error:
+            _, reason = classify_error(error)
+            click.echo(f"election-bench: not compared with {older}: {reason}", err=True)
+            return []
+
+    def write_files(self) -> None:
+        """Write the Markdown summary and the report, if they are asked for."""
+        if self.results is None:
+            return
+        if self.output.markdown:
+            from bench.report.text.markdown_summary import list_markdown_parts
+
+            changes = map(escape_markdown, self.changes)
+            append_markdown(self.output.markdown, [*list_markdown_parts(self.results), *changes])
+        if self.output.report:
+            self.write_report(self.results)
+
+    def write_report(self, results: "Results") -> None:
+        """Write the report, and store how long that took, for the estimates of later runs."""
+        from bench.report.page.html_report import build_report
+
+        note_progress(DRAWING)
+        if sys.stderr.isatty() and estimate_report(self.settings) >= MIN_ANNOUNCED_S:
+            click.echo(f"{DRAWING} ...", err=True)
+        build_report(results, self.against)
+        pace = (time.monotonic() - self.began) / predict_report(self.settings)
+        self.run.manifest.pace["drawing"] = round(pace, 3)
+        self.run.write_manifest()
+
+    def print_paths(self) -> None:
+        """Print where the results are, and how to inspect a trial."""
+        folder = self.run.folder
+        if self.output.report:
+            click.echo(f"values as CSV: {folder / 'summary.csv'}")
+            if (folder / "figures").is_dir():
+                click.echo(f"plots as PNG: {folder / 'figures'}")
+            click.echo(f"report: {folder / 'report.html'}")
+        else:
+            click.echo(f"rows: {folder / 'trials.csv'}")
+        kept = stored_events(folder)
+        if kept and not self.is_brief:
+            shown = format_command("trace", folder, kept[0], "-o", "trial.svg")
+            click.echo(f"one trial: {shown} (trials with stored events: {len(kept)})")
