@@ -1,6 +1,7 @@
 """Run benchmarks from Python, with results as data frames and figures.
 
-`import bench` exports these functions.
+`election_bench` exports these functions. Only those that draw import matplotlib, which takes as
+long as a small run.
 """
 
 import random
@@ -14,8 +15,6 @@ from typing import TYPE_CHECKING, Any, Never
 
 import numpy as np
 import pandas as pd
-from matplotlib.axes import Axes
-from matplotlib.figure import Figure
 
 from bench._support.text_files import expand_home
 from bench.commands.pytest_benchmark_helper import benchmark_trials
@@ -23,17 +22,6 @@ from bench.errors import BadInputError, ElectionBenchWarning, reading
 from bench.report.data.load import load_results
 from bench.report.data.measures import Compute
 from bench.report.data.results import Results
-from bench.report.page.notebook_html import format_notebook_html
-from bench.report.plots.drawing.panel import Look
-from bench.report.plots.drawing.plain_figure import (
-    choose_size,
-    fill_axes,
-    fill_figure,
-    prepare_plot,
-    recolour,
-)
-from bench.report.plots.drawing.style import obeying_rc_params
-from bench.report.plots.render import list_figures
 from bench.report.table.captions import describe_shortfalls
 from bench.report.table.query import Question, make_frame, query
 from bench.runs.options.labelled_properties import find_labelled
@@ -53,6 +41,8 @@ from bench.trial.row import Trial
 from bench.trial.undeclared_knowledge import warn_of_undeclared
 
 if TYPE_CHECKING:
+    from matplotlib.axes import Axes
+    from matplotlib.figure import Figure
     from networkx import Graph
 
     from bench.services.probe.result import Tried
@@ -248,15 +238,23 @@ def read(folder: str | Path = "results/latest", *more: str | Path) -> Results:
     return load_results(*map(find_run, (folder, *more)))
 
 
-Results._repr_html_ = format_notebook_html
+def _format_notebook_html(results: Results) -> str:
+    from bench.report.page.notebook_html import format_notebook_html
+
+    return format_notebook_html(results)
+
+
+Results._repr_html_ = _format_notebook_html
 
 
 def figures(results: Results) -> list[str]:
     """Return the names of the figures in the report of this run."""
+    from bench.report.plots.render import list_figures
+
     return [shown.stem for shown, _ in list_figures(results)]
 
 
-def draw(results: Results, name: str, *, figsize: tuple[float, float] | None = None) -> Figure:
+def draw(results: Results, name: str, *, figsize: tuple[float, float] | None = None) -> "Figure":
     """Return one figure of the report as a matplotlib figure.
 
     The `rcParams` that you have changed override the report's style. In another size, given as
@@ -265,6 +263,9 @@ def draw(results: Results, name: str, *, figsize: tuple[float, float] | None = N
     Raises:
         BadInputError: if the run has no such figure.
     """
+    from bench.report.plots.drawing.style import obeying_rc_params
+    from bench.report.plots.render import list_figures
+
     for shown, part in list_figures(results):
         if shown.stem == name:
             with obeying_rc_params():
@@ -322,10 +323,10 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
     *,
     statistic: str = "median",
     kind: str = "line",
-    ax: Axes | None = None,
+    ax: "Axes | None" = None,
     palette: Sequence[Any] | Mapping[Any, Any] | None = None,
     **where: object,
-) -> Axes:
+) -> "Axes":
     """Draw what `table` returns, in the style of your `rcParams`, and return the first axes.
 
     A numeric axis gives a labelled line for each algorithm, and any other a dot plot. A marker is
@@ -344,6 +345,16 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
     Raises:
         BadInputError: as `table` does, or if more than four panels would share `ax`.
     """
+    from bench.report.plots.drawing.panel import Look
+    from bench.report.plots.drawing.plain_figure import (
+        choose_size,
+        fill_axes,
+        fill_figure,
+        prepare_plot,
+        recolour,
+    )
+    from bench.report.plots.drawing.style import obeying_rc_params
+
     question = Question(measure, x, statistic, _format_selection(where), kind)
     with obeying_rc_params():
         found, styles = prepare_plot(query(results, question), kind)

@@ -5,6 +5,7 @@ import signal
 import subprocess
 import sys
 import time
+from contextlib import closing
 from multiprocessing.connection import Connection
 from pathlib import Path
 
@@ -12,7 +13,7 @@ import psutil
 import pytest
 
 from bench._support.host.fresh_interpreter import SpawnedProcess
-from bench._support.host.worker_pool import map_in_order, worker_main
+from bench._support.host.worker_pool import WorkerPool, map_in_order, worker_main
 from bench.errors import HarnessError
 from tests import ROOT
 
@@ -39,6 +40,22 @@ def test_half_a_message_of_a_killed_worker_is_done_again() -> None:
     for worker in workers:
         worker.kill()
     assert list(results) == [make_large(thing) for thing in range(1, 6)]
+
+
+def name_worker(thing: int) -> int:
+    return os.getpid()
+
+
+def test_a_pool_keeps_its_workers_for_other_work_and_replaces_those_that_died() -> None:
+    with closing(WorkerPool()) as pool:
+        first = set(pool.map_in_order(name_worker, range(64)))
+        assert list(pool.map_in_order(abs, [-1, -2, -3])) == [1, 2, 3]
+        assert set(pool.map_in_order(name_worker, range(64))) <= first
+        for pid in first:
+            os.kill(pid, signal.SIGKILL)
+        second = set(pool.map_in_order(name_worker, range(64)))
+        assert not second & first
+    assert not any(map(psutil.pid_exists, second))
 
 
 def test_a_batch_that_always_kills_its_worker_ends_the_run() -> None:

@@ -318,7 +318,7 @@ def test_an_algorithm_that_raises_is_named_and_the_rest_goes_on(tmp_path: Path) 
         str(tmp_path / "run"),
     )
     done = bench(*words, code=1)
-    assert "tests.helpers.nodes:Raises: node " in done.stderr
+    assert "2 trials failed like trial 0 (tests.helpers.nodes:Raises, n=3, none): node " in done.stderr
     assert "RuntimeError: planted" in done.stderr
     verdicts = [(row["algorithm"], row["verdict"]) for row in rows(tmp_path / "run")]
     assert sorted(verdicts) == [("ring", "elected")] * 2 + [("tests.helpers.nodes:Raises", "unknown")] * 2

@@ -101,7 +101,7 @@ DOES = (
     *("bench.commands.run.run_and_show", "bench.runs.sweep.join_cluster", "bench.runs.single_trial.run_one"),
     *(
         "bench.commands.run.replay_and_show",
-        "bench.report.page.html_report.build_report",
+        "bench.commands.report._rebuild",
         "bench.commands.calibrate.measure_overhead.measure_machine",
     ),
     *("bench.report.compare.compare.compare_runs", "bench.regress.main.run_and_judge", "bench.verify.main.run_verify"),
@@ -158,6 +158,7 @@ def understand(monkeypatch, tmp_path):
     for place in DOES:
         monkeypatch.setattr(place, stop)
     monkeypatch.setattr("fcntl.flock", lambda *given: None)  # a command that stops here leaves its run locked
+    monkeypatch.setattr("bench.runs.storage.reader.read_manifest", lambda folder: None)  # of --against
     monkeypatch.setattr("bench.runs.start_or_resume.start_run", lambda settings, out, command: out)
 
     def ask(command, *words):

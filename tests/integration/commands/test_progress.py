@@ -14,10 +14,10 @@ from types import SimpleNamespace
 import pytest
 
 from bench._support.host.info import count_cores, cpu_name
-from bench.commands.progress import Progress, forecast, format_duration
+from bench.commands.progress import MIN_ANNOUNCED_S, Progress, forecast, format_duration
 from bench.engines.processes.engine import CPU_SECONDS_PER_NODE
-from bench.runs.options.settings import make_settings
-from bench.runs.plan.duration_estimate import Estimate, read_pace
+from bench.runs.options.settings import choose_settings, make_settings
+from bench.runs.plan.duration_estimate import Estimate, predict_report, read_pace
 from bench.runs.plan.time_budget import TimeBudget
 from bench.runs.plan.trial_numbering import Schedule
 from tests import ROOT
@@ -115,7 +115,7 @@ def test_in_a_pipe_it_is_plain_and_short(tmp_path: Path) -> None:
     done = bench(*RUN, str(tmp_path / "run"), "--no-report")
     assert "\x1b" not in done.stdout + done.stderr
     lines = done.stderr.splitlines()
-    assert lines[1] == "24 trials, about 1 s"
+    assert lines[1] == "24 trials", "an estimate of a second would be mostly wrong"
     assert all(re.fullmatch(r"after \d+ s: \d+% done(, about .* left)?", line) for line in lines[2:-1])
     assert re.fullmatch(r"24 trials after [\d.]+ s", lines[-1])
     assert re.search(SUMMARY, done.stdout)
@@ -175,10 +175,18 @@ def test_the_estimate_includes_the_report_if_there_is_one(tmp_path: Path, monkey
     monkeypatch.chdir(tmp_path)
     earlier = tmp_path / "results" / "earlier"
     earlier.mkdir(parents=True)
-    (earlier / "manifest.json").write_text(json.dumps({"machine": {"cpu": cpu_name()}, "pace": {"report": 7200}}))
-    assert "about 2 h" in bench(*RUN, "run", "--dry-run", cwd=tmp_path).stdout
+    (earlier / "manifest.json").write_text(json.dumps({"machine": {"cpu": cpu_name()}, "pace": {"drawing": 1e4}}))
+    assert " h " in bench(*RUN, "run", "--dry-run", cwd=tmp_path).stdout
     assert " h " not in bench(*RUN, "run", "--dry-run", "--no-report", cwd=tmp_path).stdout
-    assert "the report takes about 2 h" in bench(*RUN, "run", "--dry-run", "--for", "1m", cwd=tmp_path).stdout
+    assert re.search(
+        r"the report takes about \d+ h", bench(*RUN, "run", "--dry-run", "--for", "1m", cwd=tmp_path).stdout
+    )
+    assert re.search(r"^24 trials, about \d+ h", bench(*RUN, "run", cwd=tmp_path).stderr, re.MULTILINE)
+
+
+def test_the_report_of_a_small_run_is_expected_to_take_less_than_that_of_a_large_one() -> None:
+    small = predict_report(choose_settings({"algorithms": "bully", "nodes": "5", "faults": "none"}, ""))
+    assert small < MIN_ANNOUNCED_S < predict_report(choose_settings({}, ""))
 
 
 def test_a_resumed_run_is_judged_as_a_whole(tmp_path: Path) -> None:
