@@ -18,7 +18,7 @@ from bench.runs.plan.time_budget import TimeBudget
 from bench.runs.plan.trial_numbering import Schedule, add_conditions
 from bench.runs.projection.deployments import plan_projections, remove_projections
 from bench.runs.start_or_resume import record_environment, stable_host_name, start_run
-from bench.runs.storage.reader import read_rows
+from bench.runs.storage.reader import read_rows, stored_events
 from bench.runs.storage.writer import Run
 from bench.trial.row import Row, Trial
 
@@ -141,9 +141,11 @@ def run_batch(run: Run, batch: EngineBatch, missing: Schedule) -> Iterator[tuple
 
 def store_chosen_trials(run: Run, batches: Iterable[EngineBatch]) -> None:
     """Store the events of the median trials and of the examples. A simulation repeats them."""
-    for session, planned, traced, choosers, _ in batches:
+    # `tune` continues its run several times, and mostly chooses the same trials again
+    stored = set(stored_events(run.folder))
+    for session, planned, _, choosers, _ in batches:
         for chooser in choosers:
-            chosen = [trial for trial in chooser.choose() if trial not in traced]
+            chosen = [trial for trial in chooser.choose() if trial not in stored]
             logs = [chooser.get_log(trial) for trial in chosen]
             if chosen and chooser.is_repeatable:
                 job = Job(run.folder.name, frozenset(chosen))

@@ -443,8 +443,11 @@ def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario
     )
 
 
-def encode_events(log: Log, compression: int = 9) -> bytes:
-    """Encode the log as gzipped JSON lines; `compression` is gzip's level."""
+def encode_events(log: Log, compression: int = 6) -> bytes:
+    """Encode the log as gzipped JSON lines; `compression` is gzip's level.
+
+    Level 9 takes five times as long as 6, and saves 4%.
+    """
     head = {field: getattr(log, field) for field in log.__struct_fields__ if field != "events"}
     head["fields"] = Event.__struct_fields__
     lines = msgspec.json.Encoder().encode_lines([head, *log.events])

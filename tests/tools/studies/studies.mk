@@ -86,6 +86,9 @@ study-perf: setup # speed compared with other tools; needs an idle machine
 	$(BIN)/pytest tests/perf --benchmark-columns=median,iqr,rounds --benchmark-sort=name --benchmark-autosave $(if $(wildcard .benchmarks/*/*.json),--benchmark-compare)
 	$(BIN)/python -m tests.tools.studies.perf $(ARGS)
 
+study-commands: setup # how long each command and function takes, on a small and a large input; needs an idle machine
+	$(BIN)/python -m tests.tools.studies.commands $(ARGS)
+
 study-scale: .venv/installed # up to 4,000 processes; needs 8 GB of memory and an idle machine
 	$(BIN)/election-bench run --profile scale $(ARGS)
 
