@@ -57,6 +57,7 @@ class StoredTrial(NamedTuple):
     is_blamed: bool = False  # whether it elected no leader, although it was within the model
     no_quorum: bool = False
     lacks_failover: bool = False  # whether its leader was replaced, but it has no failover time
+    has_spurious_election: bool = False
     has_searched_seed: bool = False  # whether the search for its ids also chose its seed
 
     @property
@@ -309,6 +310,11 @@ CORRECTIONS = (
         10,
         "an election that fails for want of a suspicion or a rerun is now outside the model",
         lambda it: it.is_blamed and _may_lack_suspicion(it),
+    ),
+    Correction(
+        11,
+        "the latency of a first election no longer includes the elections after it",
+        lambda it: it.has_spurious_election and not it.spec.node_faults,
     ),
 )
 

@@ -16,6 +16,7 @@ from bench.trial.causal_order import CausalOrder
 from bench.trial.events import FAULT_EVENTS, REACTION_EVENTS, Event, Log
 from bench.trial.execution_record import EventKind
 from bench.trial.faults.spec import read_fault
+from bench.trial.first_agreement import find_replaced_agreement
 from bench.trial.leader_periods import find_repair, list_periods, replay_until_end
 
 CRASH_POINTS = ("crash-at", "winner-crash")  # faults in which a node's own step crashes it
@@ -99,6 +100,8 @@ def _explain_first_election(log: Log) -> CriticalPath:
         raise MissingCauseError("the nodes did not agree on a leader")
     monitor = replay_until_end(log)
     agreed = max((since for _, _, since in monitor.leaders.values()), default=-1)
+    if replaced := find_replaced_agreement(monitor, log.scenario):
+        agreed = replaced.agreed
     detected = monitor.first_timeout
     # As in the row: a first timeout is measured from the command to start
     begin = min(log.began, starts[0]) if detected else starts[0]

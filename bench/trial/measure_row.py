@@ -15,6 +15,7 @@ from bench.trial.execution_record import (
     name_kinds,
 )
 from bench.trial.fault_log import format_fault_log
+from bench.trial.first_agreement import find_replaced_agreement
 from bench.trial.judge_election import (
     FinalState,
     compute_outcome,
@@ -57,9 +58,7 @@ def measure_wait(monitor: Monitor, began: int, won: int) -> int:
     return next((time - began for time in timers if time and time >= began), 0)
 
 
-def measure_phases(
-    execution: Execution, outcome: FinalState, old_rules: bool = False
-) -> dict[str, Any]:
+def measure_phases(execution: Execution, outcome: FinalState, scenario: Scenario) -> dict[str, Any]:
     """Return the duration (s) of each election phase that took place, by column."""
     first = execution.monitor.first
     if first is None:
@@ -67,17 +66,20 @@ def measure_phases(
     # A node with its own heartbeats waits for a leader at the start, as it does after a crash. Both
     # waits are detection
     first_timeout = execution.monitor.first_timeout
-    has_waited = first_timeout > first and not old_rules
+    has_waited = first_timeout > first and not scenario.old_rules
     if has_waited:
         first = first_timeout
     phases = {}
     if execution.fired or has_waited:
         affected = max(execution.began, execution.monitor.last_crash)
         phases["detect_s"] = (first - affected) / 1e9
-    if outcome.leader is not None and outcome.won >= first:
-        phases["elect_s"] = (outcome.won - first) / 1e9
-        phases["waited_s"] = measure_wait(execution.monitor, first, outcome.won) / 1e9
-        phases["agree_s"] = (outcome.agreed - outcome.won) / 1e9
+    if outcome.leader is None:
+        return phases
+    election = find_replaced_agreement(execution.monitor, scenario) or outcome
+    if election.won >= first:
+        phases["elect_s"] = (election.won - first) / 1e9
+        phases["waited_s"] = measure_wait(execution.monitor, first, election.won) / 1e9
+        phases["agree_s"] = (election.agreed - election.won) / 1e9
         phases["quiet_s"] = (execution.end - outcome.agreed) / 1e9
     return phases
 
@@ -167,7 +169,7 @@ def make_row(  # noqa: PLR0913
         faults_planned=execution.planned,
         faults_fired=sum(fired.planned for fired in execution.fired),
         fault_log=format_fault_log(execution.fired, execution.counted_from),
-        **measure_phases(execution, outcome, scenario.old_rules),
+        **measure_phases(execution, outcome, scenario),
         leaderless_s=leaderless / 1e9,
         overlap_s=overlap / 1e9,
         error=execution.error,

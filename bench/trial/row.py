@@ -77,7 +77,7 @@ class Row(msgspec.Struct, kw_only=True):
     detect_s: float | None = None  # from the fault or the start to the first suspicion
     elect_s: float | None = None  # from there, or from the start, to the winner's own declaration
     agree_s: float | None = None  # from there to the last live node's agreement
-    quiet_s: float | None = None  # from there until no message is in flight
+    quiet_s: float | None = None  # from the last agreement until no message is in flight
     leaderless_s: float  # time without a node that can act as leader: a paused one cannot
     overlap_s: float  # time with two or more
     # From the fault that first disabled the leader, or else from the loss or delay under which it

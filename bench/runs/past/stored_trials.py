@@ -25,7 +25,7 @@ READ_COLUMNS = (
     *("stop", "wall_s", "requests", "no_quorum", "leader_changes", "failover_s"),
     *("detector_messages", "n", "verdict", "within_model", "option_initiators"),
     *("overlay", "disconnected", "delta_s", "in_flight", "messages", "timeouts"),
-    *("error", "log_lost", "seed", "option_clock"),
+    *("error", "log_lost", "seed", "option_clock", "spurious_elections"),
 )
 # Before schema 9. The guards also counted messages to crashed nodes, so `in_flight` may be lower
 OLD_GUARDS = {"in_flight": 10_000, "messages": 30_000, "timeouts": 100_000}
@@ -92,6 +92,7 @@ class TrialReader:
             is_blamed=bool(cells["within_model"]) and cells["verdict"] != TrialVerdict.ELECTED,
             no_quorum=bool(cells["no_quorum"]),
             lacks_failover=bool(cells["leader_changes"]) and cells["failover_s"] is None,
+            has_spurious_election=bool(cells["spurious_elections"]),
             has_searched_seed=block is not None and self._has_searched_seed(cells, block),
         )
 

@@ -62,6 +62,12 @@ def test_a_fault_that_ends_gives_the_failover_and_not_its_own_length(fault: str)
     assert 0.01 < fast < 0.1 < slow < 0.5
 
 
+def test_later_elections_do_not_lengthen_the_first() -> None:
+    options = {"nodes": 3, "trials": 1, "latency": "20ms", "delta": "50ms"}
+    times = record("tests.helpers.tenure:Tenure", faults="none:for=3s", **options)
+    assert times == pytest.approx([0.12]), "a timer of 2δ, and one hop"
+
+
 def test_a_fault_that_causes_no_election_fails_the_test() -> None:
     with pytest.raises(AssertionError, match="replaced no leader"):
         record("raft", faults="pause:leader,for=20ms", trials=1, param="raft.timeout=200ms")

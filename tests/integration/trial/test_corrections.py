@@ -50,6 +50,7 @@ EXAMPLES = [
     *trials("raft", option_ids="worst"),
     *trials("paxos", fault="leader-crash"),
     *trials(dead="1", **FAILED | {"within_model": True}),
+    *trials("raft", fault="none:for=60s", spurious_elections=7),
     *system_trials(fault="pause:leader,for=1s"),
 ]
 SEARCHED = {"worst": ["raft"]}
