@@ -1,6 +1,6 @@
 """An algorithm whose leader, the highest id, resigns after each term and takes office again. Times are in δ."""
 
-from election_bench import Announcement, Model, Node, Periodic, Pulse
+from election_bench import Announcement, Message, Model, Node, Periodic, Pulse
 
 PERIOD = 1
 PAUSE = 2
@@ -12,6 +12,10 @@ class Chosen(Announcement, frozen=True):
 
 
 class Beat(Periodic, frozen=True):
+    pass
+
+
+class Ask(Message, frozen=True):
     pass
 
 
@@ -54,3 +58,22 @@ class Tenure(Node):
 
     def on_beat(self, port, msg):
         pass
+
+
+class FalseStart(Tenure):
+    """The followers answer its first announcement by asking for a second term, which is the last."""
+
+    messages = (Chosen, Beat, Ask)
+
+    def on_timeout(self, name):
+        if name == "beat" or self.term == 0:
+            super().on_timeout(name)
+
+    def on_chosen(self, port, msg):
+        super().on_chosen(port, msg)
+        if msg.term == 1:
+            self.send(port, Ask())
+
+    def on_ask(self, port, msg):
+        self.elect(self.id, 2)
+        self.broadcast(Chosen(2))

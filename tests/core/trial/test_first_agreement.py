@@ -2,6 +2,7 @@
 
 import pytest
 
+from bench.engines.simulate.message_delays import count_message_delays
 from bench.trial.critical_path import PartKind, find_critical_path
 from tests.helpers.critical_paths import play
 from tests.helpers.histories import History
@@ -95,3 +96,9 @@ def test_row_and_critical_path_end_at_the_first_agreement(engine, clock):
     path = find_critical_path(log)
     assert path.seconds == pytest.approx(row.detect_s + row.elect_s + row.agree_s, abs=1e-8)
     assert [part.name for part in path.parts if part.kind is PartKind.LINK] == ["Chosen"]
+
+
+def test_the_hops_end_at_the_first_agreement():
+    row, log = play("tests.helpers.tenure:FalseStart", nodes=3)
+    assert (row.term, row.spurious_elections) == (2, 1)
+    assert count_message_delays(log.scenario, row) == 1, "the second term is known after 3"
