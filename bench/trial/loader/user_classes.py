@@ -52,7 +52,7 @@ class CallersModules:
         if origin is None:
             return
         origins[algorithm] = origin
-        for name in find_modules(origin):
+        for name in list_renewed(origin):
             if sys.modules[name] is self.all.get(name):
                 self.hidden[name] = unimport(name)
 
@@ -263,9 +263,22 @@ def find_modules(origin: Origin) -> dict[str, str]:
     return files
 
 
+def list_renewed(origin: Origin) -> list[str]:
+    """List the modules that Python must forget in order to import an origin anew.
+
+    A directory without `__init__.py` goes with the package around it, which it needs for its path.
+    """
+    names = list(find_modules(origin))
+    for name in sorted(sys.modules):  # a package comes before its members
+        is_member = name.rpartition(".")[0] in names
+        if is_member and getattr(sys.modules.get(name), "__file__", None) is None:
+            names.append(name)
+    return names
+
+
 def forget_modules(origin: Origin) -> None:
     """Make Python import the modules of an origin again."""
-    for name in find_modules(origin):
+    for name in list_renewed(origin):
         unimport(name)
 
 

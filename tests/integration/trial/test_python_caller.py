@@ -149,3 +149,15 @@ def test_pairs_in_a_bare_list_run_with_one_warning(call, tmp_path, engine, fault
         )
     assert len(said) == 1
     assert set(run.trials["verdict"]) == {"elected"}
+
+
+@pytest.mark.parametrize("engine", ["simulate", "processes"])
+def test_a_class_may_come_from_a_directory_without_init_inside_a_package(call, tmp_path, engine):
+    write_files(tmp_path, {"lab/bare/inner/deep.py": SOURCE})
+    importlib.invalidate_caches()
+    deep = importlib.import_module("lab.bare.inner.deep")
+    modules = {name: it for name, it in sys.modules.items() if name.partition(".")[0] == "lab"}
+    deep.Caller.copies = 3
+    assert count(deep.Caller, engine) == 6
+    assert {name: sys.modules[name] for name in modules} == modules
+    assert sys.modules["lab"].bare.inner.deep is deep
