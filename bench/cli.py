@@ -11,6 +11,7 @@ from typing import Any, TextIO
 import click
 
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
+from bench._support.notices import print_note
 from bench._support.progress_clock import progress_by_clock
 from bench._support.shell_commands import format_command, format_invocation, typed_command
 from bench.commands.click_option_types import (
@@ -221,7 +222,7 @@ def replay(
     check_local(settings)
     for name in settings.names:
         for change in describe_source_changes(manifest, name):
-            click.echo(f"election-bench: {change}", err=True)
+            print_note(change)
     warn_of_corrections(find_run(folder))
     run = start_run(settings, "", typed_command())
     sys.exit(run_and_show(run, settings, as_json, True, None, None))

@@ -7,12 +7,11 @@ import os
 import signal
 import sys
 import warnings
-from typing import Any
 
 from bench._support.host.children import reset_sigchld
 from bench._support.host.platforms import IS_WINDOWS
 from bench._support.import_path import add_working_directory
-from bench.errors import ElectionBenchWarning
+from bench._support.notices import print_each_once
 
 # Windows lacks the last two
 SIGNALS = ("SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT")
@@ -41,13 +40,12 @@ ASCII_FALLBACKS = {
     "─": "-",
     "§": "section ",
 }
-default_format_warning = warnings.formatwarning
 
 
 def set_up_process() -> None:
     """Prepare the interpreter, the streams and the import path for any command."""
     restart_with_fixed_hash_seed()
-    warnings.formatwarning = format_warning
+    print_each_once()
     # pandas 2 warns about the median of an empty group
     warnings.filterwarnings("ignore", "Mean of empty slice", RuntimeWarning)
     # Modules are never garbage, yet collections took a tenth of the start-up time
@@ -119,12 +117,3 @@ def restart_with_fixed_hash_seed() -> None:
         signal.signal(signal.SIGINT, lambda *_: None)
         sys.exit(subprocess.call(command, env=environment))
     os.execve(sys.executable, command, environment)
-
-
-def format_warning(
-    message: Warning | str, category: type[Warning], *where: Any, **more: Any
-) -> str:
-    """Format the suite's own warnings as one line."""
-    if issubclass(category, ElectionBenchWarning):
-        return f"election-bench: {message}\n"
-    return default_format_warning(message, category, *where, **more)

@@ -9,6 +9,7 @@ from typing import NamedTuple
 import bench.services as services
 from algorithms import ALGORITHMS
 from algorithms.model import Node
+from bench._support.notices import print_note
 from bench.errors import BadInputError, LoadError
 from bench.trial.algorithm_names import normalize_name
 from bench.trial.loader.added_files import PREFIX, get_added_stem, list_added_files
@@ -42,7 +43,7 @@ def load_added_or_warn() -> list[str]:
     """Return the added algorithms that can run, and print a line for each file that cannot."""
     added = load_added()
     for problem in added.problems:
-        print(f"election-bench: {problem}", file=sys.stderr)
+        print_note(problem)
     return added.names
 
 

@@ -1,6 +1,5 @@
 """Run a single trial, either a new one or a stored one again."""
 
-import sys
 from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
@@ -8,6 +7,7 @@ from typing import Any
 
 import msgspec
 
+from bench._support.notices import print_note
 from bench._support.shell_commands import format_command
 from bench.engines.base.interface import Job, Settings
 from bench.engines.base.node_state_history import replay_states
@@ -198,7 +198,7 @@ def run_one(options: Mapping[str, Any], profile: str = "") -> tuple[Log, bool]:
     log.states = replay_states(log)
     for reason in (explain_horizon(row, log.scenario), row.error):
         if reason:
-            print(f"election-bench: {reason}", file=sys.stderr)
+            print_note(reason)
     explain_if_broken(row)
     return log, row.is_broken
 

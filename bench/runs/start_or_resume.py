@@ -1,7 +1,6 @@
 """Start or resume a run, and record its machine and code versions in the manifest."""
 
 import platform
-import sys
 import time
 from collections.abc import Iterator
 from contextlib import suppress
@@ -13,6 +12,7 @@ import msgspec
 import bench.services as services
 from bench._support.git import describe_revision, git_text
 from bench._support.host.info import machine, machine_fingerprints
+from bench._support.notices import print_note
 from bench._support.plural import pluralize
 from bench.engines.base.interface import Settings
 from bench.engines.extremes.searched_ids import list_searched
@@ -150,7 +150,7 @@ def warn_of_corrections(folder: Path) -> None:
     """Warn of the faults whose rules have been corrected since a run stored its trials."""
     with suppress(BadInputError):  # the manifest is enough to repeat a run
         for line in describe_corrections(read_manifest(folder), read_rows(folder)):
-            print(f"election-bench: {line}", file=sys.stderr)
+            print_note(line)
 
 
 def warn_of_changed_files(run: Run) -> None:
@@ -162,7 +162,7 @@ def warn_of_changed_files(run: Run) -> None:
                 changed = f"{name!r} has changed since this run began"
                 if run.manifest.settings and run.manifest.settings.old_network:
                     changed += ", or this version reads it differently"
-                print(f"election-bench: {changed}; {kept}", file=sys.stderr)
+                print_note(f"{changed}; {kept}")
 
 
 def read_again(name: str, stored: Measurement) -> Measurement:
@@ -181,10 +181,7 @@ def warn_of_other_machine(run: Run, settings: Settings) -> None:
     if here == first or all(get_engine(grid.engine).repeatable for grid in settings.grids):
         return
     only = "each cell uses the times of only one machine"
-    print(
-        f"election-bench: this run began on {first}, and this is {here}: {only}",
-        file=sys.stderr,
-    )
+    print_note(f"this run began on {first}, and this is {here}: {only}")
 
 
 def describe_source_changes(manifest: Manifest, algorithm: str) -> Iterator[str]:

@@ -1,6 +1,7 @@
 """Select the figures of a run, and render them to files and for the page."""
 
 import os
+import warnings
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -24,6 +25,7 @@ from bench.report.plots.placement import RenderedFigure, split_figure
 
 Figures = list[tuple[FigureSpec, Results]]  # each with the subset that it draws
 Job = Callable[[], list[RenderedFigure]]
+CaughtWarning = tuple[str, type[Warning], str, int]  # its text, category, file and line
 MAX_FORKED_TRIALS = 200_000  # with more, a second process would nearly double the memory
 
 
@@ -108,7 +110,7 @@ def draw_in_background(
     os.close(writer)
     context = get_context("fork")
     pipe, there = context.Pipe()
-    task = (there, partial(_take_jobs, jobs), [queue], os.getpid())
+    task = (there, partial(_take_jobs_quietly, jobs), [queue], os.getpid())
     process = context.Process(target=worker_main, args=task, daemon=True)  # type: ignore[attr-defined, unused-ignore]
     process.start()
     there.close()
@@ -119,7 +121,10 @@ def draw_in_background(
             answer = pipe.recv()
             if isinstance(answer, Exception):
                 raise answer
-            done.update(answer[0])
+            ((drawn, caught),) = answer
+            done.update(drawn)
+            for warning in caught:
+                warnings.warn_explicit(*warning)
         return finish()
 
     try:
@@ -138,3 +143,12 @@ def _take_jobs(jobs: list[Job], queue: int) -> dict[int, list[RenderedFigure]]:
         (number,) = taken
         done[number] = jobs[number]()
     return done
+
+
+def _take_jobs_quietly(
+    jobs: list[Job], queue: int
+) -> tuple[dict[int, list[RenderedFigure]], list[CaughtWarning]]:
+    """Run jobs in a child, and return their warnings too: only the parent knows which are new."""
+    with warnings.catch_warnings(record=True) as caught:
+        done = _take_jobs(jobs, queue)
+    return done, [(str(it.message), it.category, it.filename, it.lineno) for it in caught]

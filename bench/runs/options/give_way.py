@@ -4,13 +4,13 @@ Links and δ shrink only if a typed δ or timeout leaves them no room. They do s
 run, by its smallest typed value, so that the points of a sweep differ in nothing else.
 """
 
-import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from math import inf, isclose
 from typing import Any, NamedTuple
 
 from algorithms.model import Node
+from bench._support.notices import print_note
 from bench.engines.base.interface import Settings
 from bench.engines.base.options import Options, group_parameters, name_owners
 from bench.engines.base.overlay import bound_messages, has_delays
@@ -217,5 +217,5 @@ def drop_impossible_sizes(flagged: Table, make: Callable[[Table], object]) -> Ta
     if reasons:
         sizes = join_names([str(n) for n in sorted(reasons)])
         problem = reasons[min(reasons)]
-        print(f"election-bench: the run leaves out n = {sizes}: {problem}", file=sys.stderr)
+        print_note(f"the run leaves out n = {sizes}: {problem}")
     return fitted | {"also": further}

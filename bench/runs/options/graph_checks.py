@@ -1,11 +1,11 @@
 """Check the other options of a run against its graphs, which may overrule or outgrow them."""
 
-import sys
 from collections.abc import Mapping
 from typing import Any
 
 import msgspec
 
+from bench._support.notices import print_note
 from bench.engines.base.grid_properties import describe_plain_values, describe_sources
 from bench.engines.base.interface import Settings
 from bench.engines.base.overlay import bound_messages, list_overlays
@@ -26,7 +26,7 @@ def check_against_graphs(settings: Settings, options: Mapping[str, Any]) -> None
     for grid in settings.grids:
         lines += [*describe_sources(grid), *describe_plain_values(grid)]
     for line in dict.fromkeys(lines):
-        print(f"election-bench: {line}", file=sys.stderr)
+        print_note(line)
     warn_of_slow_paths(settings)
     warn_of_unused_latency(settings, options)
 
@@ -41,7 +41,7 @@ def warn_of_slow_paths(settings: Settings) -> None:
         if (slowest := bound_messages(grid)) > seconds(grid.delta):
             problem = f"a path of {shorten(grid.topology)} takes up to {1e3 * slowest:g} ms"
             outcome = f"with δ = {grid.delta}, timeouts will expire too early"
-            print(f"election-bench: {problem}, so {outcome}", file=sys.stderr)
+            print_note(f"{problem}, so {outcome}")
             return
 
 
@@ -49,7 +49,7 @@ def warn_of_unused_latency(settings: Settings, options: Mapping[str, Any]) -> No
     """Warn if `--latency` was given, but every graph has its own delays."""
     if "latency" in options and all(it.link_latency == it.topology for it in settings.grids):
         problem = f"{shorten(settings.topology)} has its own delays"
-        print(f"election-bench: {problem}, so --latency has no effect", file=sys.stderr)
+        print_note(f"{problem}, so --latency has no effect")
 
 
 def check_sizes_used(settings: Settings, options: Mapping[str, Any]) -> None:

@@ -1,9 +1,9 @@
 """Order the values of node properties that Python gives by name, in a dict or a pandas Series."""
 
-import sys
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
+from bench._support.notices import print_note
 from bench.errors import reading
 from bench.runs.plan.value_sweep import expand_options
 from bench.trial.network.latency import get_given_graph, get_matrix
@@ -29,7 +29,7 @@ class Labelled(NamedTuple):
         if self.has_default_index:
             if not missing and by_name != self.values:
                 hint = f".to_dict() joins it to the node numbers of {shorten(topology)}"
-                _note(f"{name} has the default index, so positions decide; {hint}")
+                print_note(f"{name} has the default index, so positions decide; {hint}")
             return self.values
         if not missing:
             return by_name
@@ -40,7 +40,7 @@ class Labelled(NamedTuple):
         is_meant_by_name = not all(map(str.isdecimal, named))
         if is_meant_by_name or not self.is_ordered or len(self.values) not in (1, len(nodes)):
             raise ValueError(f"{problem}; give one for each node, or a graph with these names")
-        _note(f"{problem}, so positions decide")
+        print_note(f"{problem}, so positions decide")
         return self.values
 
     def name_nodes(self, topology: str, latency: str) -> tuple[str, ...]:
@@ -105,7 +105,3 @@ def _list_places(latency: str) -> tuple[str, ...]:
     with reading("--latency"):
         matrix = get_matrix(latency)
     return matrix.places if matrix else ()
-
-
-def _note(text: str) -> None:
-    print(f"election-bench: {text}", file=sys.stderr)

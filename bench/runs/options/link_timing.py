@@ -1,11 +1,11 @@
 """Choose a link delay and a δ that suit the network of a new run, if the user gave none."""
 
-import sys
 from collections.abc import Callable
 from itertools import product
 from operator import itemgetter
 from typing import Any
 
+from bench._support.notices import print_note
 from bench.engines.base.interface import Settings
 from bench.engines.base.overlay import bound_any_pair, bound_messages, list_overlays
 from bench.errors import BadInputError
@@ -39,7 +39,7 @@ def fit_to_links(
         options = options | {"latency": OVERLAY_LATENCY}
         settings = make(options)
         outcome = f"each link takes {OVERLAY_LATENCY}; --latency sets another delay"
-        print(f"election-bench: the graph has no delays, so {outcome}", file=sys.stderr)
+        print_note(f"the graph has no delays, so {outcome}")
     covers_faults = gives_way and "faults" in options
     return fit_delta(settings, options, make, covers_faults)
 
@@ -75,7 +75,7 @@ def fit_delta(
         outcome = "timeouts will expire too early"
     else:
         outcome = f"δ is {delta}; --delta sets another"
-    print(f"election-bench: {problem}, so {outcome}", file=sys.stderr)
+    print_note(f"{problem}, so {outcome}")
     return settings
 
 

@@ -1,9 +1,9 @@
 """Put the algorithms that a user has added to `algorithms/` into the grids of a profile."""
 
-import sys
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from bench._support.notices import print_note
 from bench.errors import BadInputError
 from bench.runs.options.profiles import Table, without_also
 from bench.runs.parse_options import split_words
@@ -58,5 +58,5 @@ def leave_out_unfit(flagged: Table, added: Sequence[str], make: Callable[[Table]
 
     fitted = fit(without_also(flagged)) | {"also": list(map(fit, flagged["also"]))}
     for name, reason in reasons.items():
-        print(f"election-bench: {name} is left out of some grids: {reason}", file=sys.stderr)
+        print_note(f"{name} is left out of some grids: {reason}")
     return fitted

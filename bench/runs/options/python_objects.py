@@ -13,6 +13,7 @@ from typing import Any
 
 import msgspec
 
+from bench._support.notices import print_note
 from bench.errors import BadInputError, reading
 from bench.runs.options.labelled_properties import LabelledProperties
 from bench.trial.network.latency import use_measurements
@@ -61,7 +62,7 @@ def register(option: str, value: Any, taken: dict[str, Measurement]) -> str:
     if taken.setdefault(name, measurement) != measurement:  # they differ only in their labels
         name += f"-{compute_checksum(measurement)}"
     use_measurements({name: measurement})
-    print(f"election-bench: read {name!r}: {description}", file=sys.stderr)
+    print_note(f"read {name!r}: {description}")
     return name
 
 

@@ -1,15 +1,14 @@
 """Build validated settings from options and a profile, before anything is written."""
 
-import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import redirect_stderr, suppress
+from contextlib import suppress
 from functools import partial
-from io import StringIO
 from typing import Any
 
 import msgspec
 
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
+from bench._support.notices import discarding_notes, print_note
 from bench.engines.base.grid_properties import add_declared
 from bench.engines.base.interface import PageSection, Settings
 from bench.engines.base.options import Options
@@ -85,13 +84,13 @@ def choose_settings(options: dict[str, Any], profile: str, spread: bool = False)
     print_notes(list_profile_notes(profile, options, partial(can_run_fault, options, profile)))
     print_notes(list_clock_notes(asked, options, profile))
     if not HAS_FORK and "engine" not in options:
-        print(f"election-bench: using the simulator, because {NEEDS_FORK}", file=sys.stderr)
+        print_note(f"using the simulator, because {NEEDS_FORK}")
     return settings
 
 
 def print_notes(notes: Iterable[str]) -> None:
     for note in notes:
-        print(f"election-bench: {note}", file=sys.stderr)
+        print_note(note)
 
 
 def can_run_fault(options: dict[str, Any], profile: str, fault: str) -> bool:
@@ -111,7 +110,7 @@ def complete_options(
 
     def try_out(flags: dict[str, Any], shrunk: Table) -> Settings:
         # Its notes would repeat those of the run
-        with redirect_stderr(StringIO()):
+        with discarding_notes():
             return apply(flags, shrunk=shrunk)
 
     top = read_stored(options, profile, grid)
@@ -178,7 +177,7 @@ def select_possible(tables: Iterable[Table], make: Callable[[Table], object]) ->
         else:
             yield table
     for reason in dict.fromkeys(reasons):
-        print(f"election-bench: a grid of the profile is left out: {reason}", file=sys.stderr)
+        print_note(f"a grid of the profile is left out: {reason}")
 
 
 def make_settings(options: Mapping[str, Any], profile: str, chosen: bool = True) -> Settings:

@@ -1,13 +1,14 @@
 """Read the settings of a stored run, to replay or resume it."""
 
+import os
 from collections.abc import Mapping
-from contextlib import redirect_stderr, suppress
-from io import StringIO
+from contextlib import suppress
 from itertools import product
 from typing import Any
 
 import msgspec
 
+from bench._support.notices import discarding_notes
 from bench._support.shell_commands import format_arguments
 from bench.engines.base.clock import Clock
 from bench.engines.base.interface import Settings
@@ -30,6 +31,7 @@ from bench.trial.algorithm_names import canonical_name, canonical_names
 from bench.trial.faults.spec import read_fault
 from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.loader.added_files import get_added_stem
+from bench.trial.loader.infer_class_name import split_name
 from bench.trial.network.latency import (
     use_measurements,
 )
@@ -70,7 +72,17 @@ def list_untrusted(settings: Settings, named: str) -> list[str]:
     """List the user's algorithms in stored settings that the command line has not `named`."""
     trusted = canonical_names(read_algorithms(named))
     own = filter(needs_trust, settings.names)
-    return [name for name in own if canonical_name(name) not in trusted]
+    return [name for name in own if not _is_named(name, trusted)]
+
+
+def _is_named(name: str, trusted: set[str]) -> bool:
+    """Return whether an algorithm is among some canonical names.
+
+    A file that is gone no longer says which class it means. Loading reports that it is missing.
+    """
+    place, _ = split_name(name)
+    is_gone = place.endswith(".py") and not os.path.exists(place)
+    return canonical_name(name) in trusted or (is_gone and canonical_name(place) in trusted)
 
 
 def options_of(settings: Settings) -> dict[str, Any]:
@@ -143,7 +155,7 @@ def is_started_by(settings: Settings, options: dict[str, Any], profile: str) -> 
     # A file that was added to `algorithms/` since then is no part of the run
     added = list(filter(get_added_stem, settings.names))
     # The notes would be about a run that does not take place
-    with suppress(BadInputError), redirect_stderr(StringIO()):
+    with suppress(BadInputError), discarding_notes():
         for make, flags in product((apply_profile, complete_options), (options, older)):
             asked = make(flags, profile, added=added)
             # Before schema 10, all algorithms of a grid had the same clock

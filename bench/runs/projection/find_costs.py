@@ -1,10 +1,9 @@
 """Find the CPU costs for a simulated run with `--cores`: in a stored run, or by calibration."""
 
-import sys
-
 from msgspec.structs import replace
 
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
+from bench._support.notices import print_note
 from bench.engines.base.interface import Job, Settings
 from bench.engines.simulate.cpu_scheduler import FittedCosts
 from bench.errors import BadInputError
@@ -63,7 +62,7 @@ def choose_rows(source: str, grids: list[Settings]) -> list[Row]:
         return rows
     outcome = "calibrated here" if HAS_FORK else "those of its delayed links, which are too high"
     problem = f"--costs: {source!r} has no trial on bare pipes"
-    print(f"election-bench: {problem}, so the costs are {outcome}", file=sys.stderr)
+    print_note(f"{problem}, so the costs are {outcome}")
     return calibrate(grids) if HAS_FORK else undelayed
 
 

@@ -8,9 +8,8 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-import click
-
 from bench._support.atomic_write import move_to_backup
+from bench._support.notices import print_note
 from bench.errors import BadInputError
 from bench.runs.storage.reader import follow_pointer, read_manifest
 
@@ -24,7 +23,7 @@ def point_latest(run: Path) -> None:
     try:
         if is_copy(latest):
             backup = move_to_backup(latest)
-            click.echo(f"election-bench: {latest} was a copy, and is now {backup.name}", err=True)
+            print_note(f"{latest} was a copy, and is now {backup.name}")
         if latest.exists() and not latest.is_symlink() and follow_pointer(latest) is None:
             raise FileExistsError(None, "it is no link to a run; move it away")
         new.unlink(missing_ok=True)
@@ -36,7 +35,7 @@ def point_latest(run: Path) -> None:
     except OSError as error:
         with suppress(OSError):
             new.unlink()
-        click.echo(f"election-bench: {latest} is not this run: {error.strerror}", err=True)
+        print_note(f"{latest} is not this run: {error.strerror}")
 
 
 def replace_link(new: Path, old: Path) -> None:

@@ -5,7 +5,6 @@ import math
 import os
 import re
 import stat
-import sys
 from collections.abc import Callable, Collection, Hashable, Mapping
 from difflib import get_close_matches
 from itertools import compress
@@ -15,6 +14,7 @@ from typing import Any, Generic, NamedTuple, TypeVar
 import msgspec
 
 from bench._support.escaping import unescape_csv
+from bench._support.notices import print_note
 from bench._support.text_files import decode_text
 from bench.errors import BadInputError
 from bench.runs.storage.csv_values import KIND_NAMES, InvalidCellError, parse_cell
@@ -90,7 +90,7 @@ def read_table(path: Path, layout: Layout[Item], whole: bool) -> list[Item]:
     if not table.rows:
         raise BadInputError(format_problems(path, table.problems))
     without = "left out" if table.problems[0].drops_row else "read without that"
-    print(f"election-bench: {format_problems(path, table.problems)}; {without}", file=sys.stderr)
+    print_note(f"{format_problems(path, table.problems)}; {without}")
     return table.rows
 
 

@@ -3,7 +3,6 @@
 import math
 import random
 import re
-import sys
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from functools import cache, lru_cache
@@ -14,6 +13,7 @@ from typing import Annotated
 from msgspec import Meta, Struct
 
 from algorithms.model import Position
+from bench._support.notices import print_note
 from bench._support.text_files import explain_unreadable, read_text, read_toml
 from bench._support.toml_schema import convert_table
 from bench.errors import LoadError
@@ -148,7 +148,7 @@ def get_measurement(text: str) -> Measurement | None:
         reading = read_file(text)
         _measurements[text] = reading.measurement
         if not is_bundled(text):
-            print(f"election-bench: read {text!r}: {reading.describe()}", file=sys.stderr)
+            print_note(f"read {text!r}: {reading.describe()}")
     return _measurements.get(text)
 
 

@@ -6,7 +6,6 @@ scenario names a family or a file, or lists the links.
 
 import os
 import re
-import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
@@ -15,6 +14,7 @@ from zlib import crc32
 
 from algorithms.model import NEXT, PREVIOUS, Arrangement, Id, Model, Node, Port, Position
 from algorithms.reelection import Links as Links
+from bench._support.notices import print_note
 from bench.trial.network.graph import Down, Graph
 from bench.trial.network.graph_families import (
     FAMILY_NAMES,
@@ -152,7 +152,7 @@ def load_graph(name: str) -> None:
 
     graph = read_graph(name)
     use_measurements({name: graph})
-    print(f"election-bench: read {name!r}: {describe_graph(graph)}", file=sys.stderr)
+    print_note(f"read {name!r}: {describe_graph(graph)}")
 
 
 def count_nodes(name: str) -> int | None:
