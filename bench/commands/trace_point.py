@@ -2,7 +2,6 @@
 
 import math
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -21,13 +20,13 @@ from bench.run_options import name_flag
 from bench.runs.engine_registry import get_engine
 from bench.runs.options.settings import print_notes
 from bench.runs.options.stored_settings import list_untrusted
-from bench.runs.parse_options import parse_assignments, parse_names, split_words
+from bench.runs.parse_options import parse_assignments, split_words
 from bench.runs.past.stored_trials import describe_corrections
 from bench.runs.single_trial import read_trace, repeat_with_log
 from bench.runs.start_or_resume import describe_source_changes
 from bench.runs.storage.reader import read_manifest, read_rows, stored_events
 from bench.trace.print_or_export import show
-from bench.trial.algorithm_names import canonical_name, canonical_names
+from bench.trial.algorithm_names import find_named, select_algorithms
 from bench.trial.events import Log
 from bench.trial.faults.parser import format_joined, parse_faults
 from bench.trial.faults.spec import read_fault
@@ -120,6 +119,8 @@ def find_point(points: Sequence[Point], options: Mapping[str, Any]) -> Point:
         raise BadInputError("the run has no valid trial of an algorithm, and so none to trace")
     for name, value in _read_flags(options):
         points = _narrow(points, name, value)
+    for owner, name, value in parse_assignments(options.get("param", ())):
+        points = _narrow(points, f"{_name_owner(points, owner)}.{name}", value)
     # One that differs only by what it does not set, such as a parameter, has no flag of its own
     choices = [list_distinguishing(point, points) for point in points]
     plain = [point for point, flags in zip(points, choices, strict=True) if not flags]
@@ -133,6 +134,8 @@ def find_point(points: Sequence[Point], options: Mapping[str, Any]) -> Point:
 
 def _narrow(points: Sequence[Point], name: str, typed: str) -> list[Point]:
     """Return the points that have the value of a flag, or else one that it stands for."""
+    if name == "algorithms" and (alike := _select_algorithm(points, typed)):
+        return alike
     for matches in (_is_same, _abbreviates):
         if alike := [it for it in points if matches(name, typed, it.flags.get(name, ""))]:
             return alike
@@ -140,6 +143,20 @@ def _narrow(points: Sequence[Point], name: str, typed: str) -> list[Point]:
     choice = f"choose from {_list_some(values, ' | ')}" if values else "leave it out"
     flag = format_arguments(*format_flags({name: typed}))
     raise BadInputError(f"{flag}: the run has no such point; {choice}")
+
+
+def _select_algorithm(points: Sequence[Point], typed: str) -> list[Point]:
+    """Return the points of the first name. Further names only say which code may be loaded."""
+    first, *_ = split_words(typed) or [""]
+    names = select_algorithms(first, {point.flags["algorithms"] for point in points})
+    return [point for point in points if point.flags["algorithms"] in names]
+
+
+def _name_owner(points: Sequence[Point], typed: str) -> str:
+    """Return the stored name of the algorithm that `--param` means, or else the typed one."""
+    names = {point.flags["algorithms"] for point in points}
+    meant = select_algorithms(typed, names) or find_named(typed, names)
+    return meant[0] if len(meant) == 1 else typed
 
 
 def _ask_for_flags(choices: Sequence[Mapping[str, str]]) -> str:
@@ -171,21 +188,12 @@ def _read_flags(options: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
         yield "loss", options["loss"]
     for name in filter(options.__contains__, FLAG_COLUMNS):
         yield name, ",".join(split_words(options[name])) if name != "topology" else options[name]
-    for owner, name, text in parse_assignments(options.get("param", ())):
-        yield f"{owner}.{name}", text
 
 
 def _is_same(name: str, typed: str, stored: str) -> bool:
     """Return whether a typed value is a stored one, in any spelling."""
     if normalize_value(typed) == normalize_value(stored):
         return True
-    if name == "algorithms":
-        # Further names only say which of the user's code may be loaded
-        first, *_ = split_words(typed) or [""]
-        if first == stored:
-            return True
-        with suppress(BadInputError):
-            return canonical_names(parse_names(first)) == {canonical_name(stored)}
     if name == "faults":
         with reading("--faults"):
             keys = [read_fault(format_joined(plan)).key for plan in parse_faults(typed)]

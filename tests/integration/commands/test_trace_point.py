@@ -13,6 +13,7 @@ from bench.report.data.load import load_results
 from bench.report.data.points import list_points, name_point
 from bench.runs.storage.reader import stored_events
 from tests import ROOT
+from tests.helpers.commands import run_command
 from tests.helpers.in_process import refusal, succeed
 
 CRASH = ("-f", "leader-crash")
@@ -129,3 +130,31 @@ def test_the_code_of_a_user_is_loaded_only_to_repeat_a_trial_and_only_if_it_is_n
         typed = shlex.split(line.partition("if you trust it, write ")[2])
         assert succeed("trace", "run", *typed, "-n", "5").stdout.startswith("ring, n=5")
         assert "Critical path" in succeed("trace", "run", "-a", "traced_lcr.py", "-n", "5").stdout
+
+
+@pytest.fixture
+def moved(tmp_path):
+    """A directory with a run of `patient.py`, which has another name by now."""
+    source = "from algorithms.complete.bully import Bully\nclass Patient(Bully):\n    label = 'Slow'\n"
+    (tmp_path / "patient.py").write_text(source)
+    flags = "-e simulate -a ring,patient.py -n 3,5,8 -f none -t 3 --param patient.py.answer_timeout=2,3"
+    with chdir(tmp_path):
+        succeed("run", "--profile", "pipes", *flags.split(), "--no-report", "-o", "run")
+        (tmp_path / "patient.py").rename(tmp_path / "newer.py")
+        yield tmp_path
+
+
+@pytest.mark.parametrize("name", ["patient.py", "./patient.py", "patient.py:Patient", "Patient"])
+def test_a_stored_log_is_shown_after_its_file_has_moved(moved, name):
+    done = succeed("trace", "run", "-a", name, "-n", "8", "--param", f"{name}.answer_timeout=3")
+    assert "n=8" in done.stdout
+    assert "repeated" not in done.stderr
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["trace run -a patient.py -n 5 --param patient.py.answer_timeout=3", "replay run 0 -a patient.py"],
+)
+def test_repeating_a_trial_says_that_its_file_is_missing(moved, command):
+    done = run_command("election-bench", *command.split(), cwd=moved)  # this process has the class
+    assert (done.returncode, done.stderr) == (2, "election-bench: --algorithms: there is no file 'patient.py'\n")
