@@ -84,7 +84,9 @@ def test_equal_simulations_count_once_also_after_a_resume(tmp_path):
 
 
 @pytest.mark.parametrize("older", WITHOUT_LEADERS, ids=lambda folder: folder.name)
-def test_a_simulation_that_did_not_count_its_leaders_is_the_same_trial(tmp_path, older):
+def test_a_simulation_that_did_not_count_its_leaders_is_the_same_trial(tmp_path, older, monkeypatch):
+    # One of these runs has spurious elections, for which a correction would set it apart
+    monkeypatch.setattr("bench.runs.repeated_trials.CORRECTIONS", [])
     older = copy_as_unedited(older, tmp_path / older.name)
     newer = repeat_run(older, tmp_path / "newer")
     assert all(row.leaders is None for row in read_rows(older))

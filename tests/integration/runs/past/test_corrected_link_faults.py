@@ -13,8 +13,16 @@ from tests.helpers.in_process import succeed
 from tests.helpers.stored_runs import copy_as_unedited, repeat_run
 
 STORED = ROOT / "tests" / "stored_runs" / "corrected_link_faults"
-SAME = ("loss:0.3", "loss:0.01,on=leader,for=200ms")
-CORRECTED = ("loss:0.3+loss:0.3", "delay:5ms+delay:5ms", "delay:10ms", "reorder:0.5", "loss:0.999,on=leader,for=400ms")
+SAME = ("loss:0.01,on=leader,for=200ms",)
+IN_SCHEMA_8 = (
+    "loss:0.3+loss:0.3",
+    "delay:5ms+delay:5ms",
+    "delay:10ms",
+    "reorder:0.5",
+    "loss:0.999,on=leader,for=400ms",
+)
+# Under `loss:0.3`, one trial has an election after its first
+CORRECTED = dict.fromkeys(IN_SCHEMA_8, 8) | {"loss:0.3": 11}
 
 
 def correction_of(row):
@@ -42,10 +50,10 @@ def test_compare_blames_no_code(today):
         verdicts = {it.verdict for it in compare_runs(*runs).changes}
         assert Difference.CHANGED in verdicts
         assert verdicts.isdisjoint({Difference.WORSE, Difference.BETTER})
-    assert "5 of 7 cells are exempt" in succeed("compare", str(STORED), str(today)).stdout.splitlines()[-1]
+    assert "6 of 7 cells are exempt" in succeed("compare", str(STORED), str(today)).stdout.splitlines()[-1]
 
 
-@pytest.mark.parametrize("fault", SAME + CORRECTED)
+@pytest.mark.parametrize("fault", [*SAME, *CORRECTED])
 def test_replay_says_that_the_rules_have_changed(fault):
     trial = next(row.trial for row in read_rows(STORED) if row.fault == fault)
     assert ("rules have changed" in succeed("replay", str(STORED), str(trial)).stderr) == (fault in CORRECTED)
@@ -55,10 +63,11 @@ def test_replay_says_that_the_rules_have_changed(fault):
 def test_a_merge_keeps_both_rules_apart(today, tmp_path):
     run = copy_as_unedited(STORED, tmp_path / "run")
     rules = load_results(run, today).trials.groupby("fault_spec")["rules"].agg(set)
-    assert rules.to_dict() == {it: {""} for it in SAME} | {it: {"", "before schema 8"} for it in CORRECTED}
+    apart = {fault: {"", f"before schema {since}"} for fault, since in CORRECTED.items()}
+    assert rules.to_dict() == {it: {""} for it in SAME} | apart
 
 
 def test_only_real_processes_recorded_their_shutdown_at_the_horizon():
-    simulated = replace(read_rows(STORED)[0], stop="horizon")
+    simulated = replace(read_rows(STORED)[0], stop="horizon", spurious_elections=0)
     assert correction_of(simulated) is None
     assert "horizon" in correction_of(replace(simulated, wall_s=1.0))
