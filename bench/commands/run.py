@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, TextIO
 import click
 import msgspec
 
+from bench._support.notices import print_note
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench.commands.preload import Preloader, may_preload
@@ -159,7 +160,7 @@ def replay_and_show(
     stored = next((row for row in read_rows(folder) if row.trial == trial), row)
     edits = describe_source_changes(read_manifest(folder), row.algorithm)
     for change in (*edits, *describe_corrections(read_manifest(folder), [stored])):
-        click.echo(f"election-bench: {change}", err=True)
+        print_note(change)
     if as_json:
         click.echo(msgspec.json.encode(list_cells(row)), file=as_json)
         return int(row.is_broken)

@@ -10,6 +10,7 @@ import click
 
 from bench._support.ci_output import append_markdown
 from bench._support.escaping import escape_markdown
+from bench._support.notices import print_note
 from bench._support.progress_clock import note_progress
 from bench._support.shell_commands import format_command
 from bench.commands.exit_codes import classify_error
@@ -89,8 +90,8 @@ class RunOutcome:
         """Print warnings about the trials, about changed code, and about what was skipped."""
         manifest = self.run.manifest
         changes = chain(*(describe_source_changes(manifest, it) for it in self.settings.names))
-        for notice in (*self.verdict.notices.messages(self.is_brief), *dict.fromkeys(changes)):
-            click.echo(f"election-bench: {notice}", err=True)
+        for notice in (*self.verdict.notices.messages(self.is_brief), *changes):
+            print_note(notice)
         for reason in manifest.skipped:
             click.echo(f"SKIPPED {reason}", err=True)
         if not self.is_brief:
@@ -111,7 +112,7 @@ class RunOutcome:
     def print_failures(self) -> None:
         print_failures(self.run, self.verdict.list_failures())
         if reason := self.verdict.no_valid_trial_reason():
-            click.echo(f"election-bench: {reason}", err=True)
+            print_note(reason)
 
     def print_changes(self) -> None:
         """Print what changed since the run that `--against` names, or since the last edit."""
@@ -122,7 +123,7 @@ class RunOutcome:
             self.changes = self.compare_with(older)
         if self.output.as_json:
             for line in self.changes:
-                click.echo(f"election-bench: {line}", err=True)
+                print_note(line)
         else:
             print_changes(self.changes)
 
@@ -138,7 +139,7 @@ class RunOutcome:
             return describe_since(compare_with_run(older, self.results))
         except Exception as error:
             _, reason = classify_error(error)
-            click.echo(f"election-bench: not compared with {older}: {reason}", err=True)
+            print_note(f"not compared with {older}: {reason}")
             return []
 
     def write_files(self) -> None:

@@ -27,11 +27,13 @@ PAGE = ROOT / "results/studies/commands.md"
 INTRODUCTION = """\
 # How long each command takes
 
-`make study NAME=commands` measures this table on an idle machine. A time runs from the start of a new interpreter, with cached bytecode, until
-it exits, and is the median of {repeats} repetitions. A row "until" stops the clock at a line of the output.
+`make study NAME=commands` measures this table on an idle machine. A time runs from the start of a new interpreter,
+with cached bytecode, until it exits, and is the median of {repeats} repetitions.
+A row "until" stops the clock at a line of the output.
 The large input has ten times the trials, nodes or other work of the small one.
 
-The sweep is that of the README: `lcr.py`, Bully and Ring among 3 to 32 simulated nodes. Before each "edited" run, a comment is added to `lcr.py`.
+The sweep is that of the README: `lcr.py`, Bully and Ring among 3 to 32 simulated nodes.
+Before each "edited" run, a comment is added to `lcr.py`.
 `try` spends its time waiting for the lock of `worker.py` to expire, and needs Redis."""
 SWEEP = "--profile default -e simulate -a lcr.py,bully,ring -n 3,5,8,16,32 -f none"
 PROCESSES = "--profile default -a lcr.py -n 5 -f none"
