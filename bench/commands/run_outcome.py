@@ -2,6 +2,10 @@
 
 import sys
 import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import partial
+from importlib import import_module
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, TextIO
@@ -10,6 +14,7 @@ import click
 
 from bench._support.ci_output import append_markdown
 from bench._support.escaping import escape_markdown
+from bench._support.host.forked_call import call_in_fork
 from bench._support.notices import print_note
 from bench._support.progress_clock import note_progress
 from bench._support.shell_commands import format_command
@@ -48,6 +53,16 @@ class Output(NamedTuple):
     against: Path | None = None
 
 
+def despite_failure(older: Path, list_changes: Callable[[], list[str]]) -> list[str]:
+    """Return the lines of a comparison, or say why there is none: it never fails a run."""
+    try:
+        return list_changes()
+    except Exception as error:
+        _, reason = classify_error(error)
+        print_note(f"not compared with {older}: {reason}")
+        return []
+
+
 class RunOutcome:
     """The steps after a run's last trial."""
 
@@ -67,11 +82,14 @@ class RunOutcome:
         """Print the `headline`, the summary and what changed; then write the report."""
         self.run.write_manifest()
         self.read_results()
-        with drawing_despite_closed_output(self.write_files):
+        with drawing_despite_closed_output(self.write_files), self.comparing() as list_changes:
             click.echo(headline, err=True)
             self.print_warnings()
             self.print_tables()
             self.print_failures()
+            if self.output.report:
+                import_module("bench.report.page.html_report")  # while another core compares
+            self.changes = list_changes()
             self.print_changes()
         self.write_files()
         if not self.output.as_json:
@@ -114,33 +132,39 @@ class RunOutcome:
         if reason := self.verdict.no_valid_trial_reason():
             print_note(reason)
 
-    def print_changes(self) -> None:
-        """Print what changed since the run that `--against` names, or since the last edit."""
+    @contextmanager
+    def comparing(self) -> Iterator[Callable[[], list[str]]]:
+        """Yield a function that returns the lines on what changed, since `--against` or an edit."""
         older = self.output.against
-        if older is None and self.has_summary:
-            older = find_run_before_edit(self.run.folder, self.run.manifest)
         if older is not None:
-            self.changes = self.compare_with(older)
+            yield partial(despite_failure, older, partial(self.compare_against, older))
+            return
+        if self.has_summary:
+            older = find_run_before_edit(self.run.folder, self.run.manifest)
+        if older is None:
+            yield list
+            return
+        from bench.report.compare.since import compare_with_run, describe_since
+
+        results = self.results
+        assert results is not None
+        with call_in_fork(lambda: describe_since(compare_with_run(older, results))) as wait:
+            yield partial(despite_failure, older, wait)
+
+    def compare_against(self, older: Path) -> list[str]:
+        """Compare with the run of `--against`, keep that for the page, and return its lines."""
+        from bench.report.compare.since import describe_since, read_against
+
+        assert self.results is not None
+        self.against = read_against(older, self.results)
+        return describe_since(self.against.comparison)
+
+    def print_changes(self) -> None:
         if self.output.as_json:
             for line in self.changes:
                 print_note(line)
         else:
             print_changes(self.changes)
-
-    def compare_with(self, older: Path) -> list[str]:
-        """Return the lines on what changed. No failure here changes the exit code of the run."""
-        from bench.report.compare.since import compare_with_run, describe_since, read_against
-
-        assert self.results is not None
-        try:
-            if self.output.against and self.output.report:
-                self.against = read_against(older, self.results)
-                return describe_since(self.against.comparison)
-            return describe_since(compare_with_run(older, self.results))
-        except Exception as error:
-            _, reason = classify_error(error)
-            print_note(f"not compared with {older}: {reason}")
-            return []
 
     def write_files(self) -> None:
         """Write the Markdown summary and the report, if they are asked for."""

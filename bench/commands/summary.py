@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from bench._support.text_files import escape_controls
+from bench.commands.exit_codes import discard_stdout
 
 if TYPE_CHECKING:
     from bench.report.data.results import Results
@@ -18,7 +19,9 @@ def drawing_despite_closed_output(draw: Callable[[], object]) -> Iterator[None]:
     """Call `draw` if the block cannot print, so that `run | head` still gets its report."""
     try:
         yield
+        sys.stdout.flush()
     except OSError:
+        discard_stdout()  # or the fork that draws would try to flush it
         draw()
         raise
 

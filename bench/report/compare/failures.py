@@ -31,6 +31,10 @@ def compare_safety(
     pairs = list(pair_cells(before.valid, after.valid))
     changes: list[ComparedValue] = []
     for what, mark_failed in FAILURES.items():
+        # Most runs have no failure, and testing their cells took a quarter of a comparison
+        if not mark_failed(before.valid).any() and not mark_failed(after.valid).any():
+            changes += [_count_none(pair, what) for pair in pairs]
+            continue
         found = [_count_failed(pair, what, mark_failed) for pair in pairs]
         if what == BROKEN:
             found = _allow_for_other_seeds(found, pairs)
@@ -50,6 +54,11 @@ def compare_outcomes(before: Results, after: Results) -> Iterator[OutcomeChange]
     for key, ending in old.items():
         if key in new and new[key].outcome is not ending.outcome:
             yield OutcomeChange(CellKey(*key), ending, new[key])
+
+
+def _count_none(pair: CellPair, what: str) -> ComparedValue:
+    sizes = len(pair.before), len(pair.after)
+    return ComparedValue(pair.cell, what, 0, 0, Difference.SAME, trials=sizes)
 
 
 def _count_failed(pair: CellPair, what: str, mark_failed: MarkFailed) -> ComparedValue:

@@ -383,8 +383,11 @@ def _delta_ratio(before: Sample, after: Sample) -> float:
 
     It is 1 if no node waits for multiples of δ.
     """
+    ratio = float(np.median(after.read("delta_s")) / np.median(before.read("delta_s")))
+    if ratio == 1:
+        return ratio
     for sample in (before, after):
         rows = pd.DataFrame({column: sample.read(column) for column in ("detector", "timeouts")})
         if (has_heartbeats(rows) | (rows["timeouts"] > 0)).any():
-            return float(np.median(after.read("delta_s")) / np.median(before.read("delta_s")))
+            return ratio
     return 1.0

@@ -1,19 +1,17 @@
 """Select the figures of a run, and render them to files and for the page."""
 
 import os
-import warnings
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
-from multiprocessing import get_context
 from pathlib import Path
 
 from matplotlib.figure import Figure
 
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.host.fork import is_fork_safe
-from bench._support.host.worker_pool import worker_main
+from bench._support.host.forked_call import call_in_fork
 from bench.plotting.figure_style_and_save import format_svg, save_figure
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import ReportFigure
@@ -25,7 +23,6 @@ from bench.report.plots.placement import RenderedFigure, split_figure
 
 Figures = list[tuple[FigureSpec, Results]]  # each with the subset that it draws
 Job = Callable[[], list[RenderedFigure]]
-CaughtWarning = tuple[str, type[Warning], str, int]  # its text, category, file and line
 MAX_FORKED_TRIALS = 200_000  # with more, a second process would nearly double the memory
 
 
@@ -90,10 +87,7 @@ def _save_formats(folder: Path, stem: str, figure: Figure, every: bool) -> str:
 def draw_in_background(
     results: Results, every: bool
 ) -> Iterator[Callable[[], list[RenderedFigure]]]:
-    """Start drawing on another core, and yield a function that joins in and returns the figures.
-
-    The process is forked, because importing everything again takes longer than drawing.
-    """
+    """Start drawing on another core, and yield a function that joins in and returns the figures."""
     jobs = _list_jobs(results, every)
     done = dict[int, list[RenderedFigure]]()
 
@@ -108,31 +102,17 @@ def draw_in_background(
     queue, writer = os.pipe()
     os.write(writer, bytes(range(len(jobs))))
     os.close(writer)
-    context = get_context("fork")
-    pipe, there = context.Pipe()
-    task = (there, partial(_take_jobs_quietly, jobs), [queue], os.getpid())
-    process = context.Process(target=worker_main, args=task, daemon=True)  # type: ignore[attr-defined, unused-ignore]
-    process.start()
-    there.close()
-
-    def wait() -> list[RenderedFigure]:
-        done.update(_take_jobs(jobs, queue))
-        with suppress(EOFError):  # it was killed, for example because memory was short
-            answer = pipe.recv()
-            if isinstance(answer, Exception):
-                raise answer
-            ((drawn, caught),) = answer
-            done.update(drawn)
-            for warning in caught:
-                warnings.warn_explicit(*warning)
-        return finish()
-
+    take_jobs = partial(_take_jobs, jobs, queue)
     try:
-        yield wait
+        with call_in_fork(take_jobs) as wait_for_child:
+
+            def wait() -> list[RenderedFigure]:
+                done.update(take_jobs())
+                done.update(wait_for_child())
+                return finish()
+
+            yield wait
     finally:
-        process.kill()
-        process.join()
-        pipe.close()
         os.close(queue)
 
 
@@ -143,12 +123,3 @@ def _take_jobs(jobs: list[Job], queue: int) -> dict[int, list[RenderedFigure]]:
         (number,) = taken
         done[number] = jobs[number]()
     return done
-
-
-def _take_jobs_quietly(
-    jobs: list[Job], queue: int
-) -> tuple[dict[int, list[RenderedFigure]], list[CaughtWarning]]:
-    """Run jobs in a child, and return their warnings too: only the parent knows which are new."""
-    with warnings.catch_warnings(record=True) as caught:
-        done = _take_jobs(jobs, queue)
-    return done, [(str(it.message), it.category, it.filename, it.lineno) for it in caught]

@@ -178,7 +178,7 @@ def test_against_a_run_of_other_cells_costs_neither_the_report_nor_the_exit_code
 
 # -- the answer first --------------------------------------------------------------------------------------------
 
-SMALL = ("run", "-e", "simulate", "-a", "bully", "-n", "3", "-f", "none", "-t", "2", "-o", "run")
+SMALL = ("run", "-e", "simulate", "-a", "bully", "-n", "3,4", "-f", "none", "-t", "1", "-o", "run")
 INTERRUPTED = """
 import os, signal, sys
 import election_bench
@@ -202,7 +202,8 @@ def test_ctrl_c_while_drawing_comes_after_the_summary_and_costs_no_row(tmp_path)
 
 
 @pytest.mark.parametrize("words", [SMALL, ("report", "run")], ids=["run", "report"])
-def test_a_reader_that_has_left_does_not_cost_the_report(tmp_path, words):
+def test_a_reader_that_has_left_does_not_cost_the_report(tmp_path, monkeypatch, words):
+    monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
     if words != SMALL:
         bench(*SMALL, "--no-report", cwd=tmp_path)
     with subprocess.Popen([*COMMAND, *words], cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
