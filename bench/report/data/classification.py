@@ -106,6 +106,11 @@ def mark_aborted(trials: pd.DataFrame) -> "pd.Series[bool]":
     return ~trials["elected"] & ((trials["guard"] != "") | (trials["stop"] == StopReason.ERROR))
 
 
+def mark_cut_off(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials that the horizon stopped, rather than a guard."""
+    return (trials["stop"] == StopReason.HORIZON) & (trials["guard"] == "")
+
+
 def mark_unreached(trials: pd.DataFrame) -> "pd.Series[bool]":
     """Mark the trials that the horizon stopped before their first fault."""
     is_due = (trials["faults_planned"] > 0) & (trials["faults_fired"] == 0)

@@ -5,15 +5,17 @@ from typing import Any
 
 import pandas as pd
 
-from bench.report.data.aggregates import tally_trials
+from bench.report.data.aggregates import count_trials
+from bench.report.data.classification import Outcome, mark_cut_off, mark_outcome, mark_shared_terms
 from bench.report.data.grouping import CELL_COLUMNS, depends_on_delta, read_cells
 from bench.report.data.measures import LEADERLESS, MESSAGES
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
 from bench.report.table.grids import Grid, make_grid
-from bench.report.table.outcomes import TO_THE_END, Ending
+from bench.report.table.outcomes import TO_THE_END, Ending, list_failed
 from bench.report.table.sections import Section, list_sections
 from bench.report.table.system_cells import SystemCell, list_system_cells
+from bench.trial.execution_record import StopReason
 from bench.trial.format_names_and_units import (
     FAILS,
     NOT_TESTED,
@@ -47,11 +49,12 @@ def list_lines(results: Results) -> list[TableLine]:
 
 
 def _list_algorithms(book: Results) -> Iterator[TableLine]:
-    counts = read_cells(tally_trials(book.trials, CELL_COLUMNS))
     baseline = Baseline(book.before)
     trials = book.trials
-    had_two = trials["violations"] > 0
-    wrong = trials["broken"] | had_two | ~trials["elected"] | trials["livelock"].isin([True])
+    causes = _mark_causes(trials)
+    counts = read_cells(count_trials(trials, CELL_COLUMNS, causes))
+    wrong = trials["broken"] | causes["violations"] | ~trials["elected"]
+    wrong |= mark_outcome(trials, Outcome.NO_LEADER) | trials["livelock"].isin([True])
     numbers = trials.loc[wrong, [*CELL_COLUMNS, "trial"]].groupby(CELL_COLUMNS)["trial"]
     odd = numbers.agg(list).to_dict()
     waited = trials.loc[depends_on_delta(trials), [*CELL_COLUMNS, "delta_s"]]
@@ -69,7 +72,7 @@ def _list_algorithms(book: Results) -> Iterator[TableLine]:
                 **_format_measures(section, baseline, name),
                 **_format_two_leaders(ending),
                 "δ, ms": _format_optional(deltas.get(key)),
-                "What went wrong": _format_failures(counts[key], odd.get(key, [])),
+                "What went wrong": _format_failures(ending, counts[key], odd.get(key, [])),
             }
 
 
@@ -147,22 +150,33 @@ def _format_optional(value: float | None, write: Callable[[float], str] = format
     return write(value)
 
 
-FAILURE_TEMPLATES = {
+# What the outcomes of the trials do not say
+CAUSE_TEMPLATES = {
     "broken": "✗ {:,} violated a property",
     "no_quorum": "{:,} had no quorum left",
     "horizon": "{:,} reached the horizon",
+    "guard": "{:,} ran into the limit on messages and timers",
     "error": "{:,} ended in an error",
     "invalid": "{:,} invalid",
-    "livelock": "{:,} in a livelock",
-    "no_leader": "{:,} elected no leader",
-    "split": "{:,} ended in disagreement",
 }
 
 
-def _format_failures(cell: dict[Any, Any], odd: list[int]) -> str:
-    """Format the failures of a cell, with the numbers of some trials."""
-    parts = []
-    for column, words in FAILURE_TEMPLATES.items():
+def _mark_causes(trials: pd.DataFrame) -> "dict[str, pd.Series[bool]]":
+    """Mark the trials that have each cause. Like the outcomes, most count only valid trials."""
+    is_valid = ~trials["invalid"]
+    return {
+        "no_quorum": is_valid & trials["no_quorum"].isin([True]),
+        "horizon": is_valid & mark_cut_off(trials),
+        "guard": is_valid & (trials["guard"] != ""),
+        "error": trials["stop"] == StopReason.ERROR,
+        "violations": mark_shared_terms(trials),
+    }
+
+
+def _format_failures(ending: Ending, cell: dict[Any, Any], odd: list[int]) -> str:
+    """Format the failures of a cell and their causes, with the numbers of some trials."""
+    parts = list_failed([ending])
+    for column, words in CAUSE_TEMPLATES.items():
         if count := cell[column]:
             parts.append(words.format(count))
     if cell["violations"]:

@@ -1,6 +1,7 @@
 """Sum up how the trials of a cell ended."""
 
 import math
+from collections.abc import Collection
 from typing import NamedTuple
 
 import pandas as pd
@@ -41,7 +42,7 @@ class Ending(NamedTuple):
     leaderless: int = 0
     livelocks: int = 0
     disagreements: int = 0
-    stale: int = 0
+    stale: int = 0  # trials with two leaders, including those with split brain
     lacks_majority: bool = False  # whether half of the nodes or more were down in some trial
     lasting: int = 0  # trials that still had two leaders when they ended
     has_slow_links: bool = False
@@ -123,6 +124,17 @@ class Ending(NamedTuple):
 NO_VALID_TRIAL = Ending(Outcome.NOT_TESTED, 0, 0, 0, math.nan)
 
 
+def list_failed(endings: Collection[Ending]) -> list[str]:
+    """Say how many trials of some cells did not end with a stable leader, by their outcome."""
+    counts = {
+        "ended without a leader": sum(it.leaderless for it in endings),
+        "in a livelock": sum(it.livelocks for it in endings),
+        "ended in disagreement": sum(it.disagreements for it in endings),
+        "aborted": sum(it.aborted for it in endings),
+    }
+    return [f"{count:,} {words}" for words, count in counts.items() if count]
+
+
 def format_length(seconds: float, has_slow_links: bool) -> str:
     """Format a time with its unit; on slow links, without fractions of a millisecond."""
     has_fraction = seconds < 0.1
@@ -185,7 +197,7 @@ def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
         "livelocks": is_unstable,
         "disagreements": is_unsettled & ~mark_aborted(valid),
         "aborted": is_unsettled & mark_aborted(valid),
-        "stale": is_timed & ((valid["overlap_anywhere"] > 0) | mark_lasting(valid)),
+        "stale": is_timed & mark_two_leaders(valid),
         "no_majority": valid["no_majority"],
         "lasting": mark_lasting(valid) & ~valid["real"],
         "slow_links": mark_slow_links(valid),

@@ -7,12 +7,13 @@ import pandas as pd
 
 from algorithms import ALGORITHMS
 from bench._support.plural import pluralize
-from bench.report.data.classification import Outcome, mark_outcome
+from bench.report.data.classification import Outcome, mark_cut_off, mark_outcome
 from bench.report.data.grouping import CELL_COLUMNS, mark_every_cut, mark_faults
 from bench.report.data.results import Results, keep_rows
 from bench.report.narrative.clocks import name_clocks
 from bench.report.narrative.run_metadata import format_busy_machine, format_unfinished
-from bench.trial.execution_record import StopReason, TrialVerdict
+from bench.report.table.outcomes import list_endings, list_failed
+from bench.trial.execution_record import StopReason
 from bench.trial.format_names_and_units import fault_title, format_availability, name_some
 from bench.trial.withheld import explain_withheld
 
@@ -128,7 +129,7 @@ def describe_failures(results: Results) -> str | None:
     if not parts:
         return None
     text = f"Of the run's {pluralize(len(valid), 'trial')}, {', and '.join(parts)}"
-    if cut_off := ((valid["stop"] == StopReason.HORIZON) & (valid["guard"] == "")).sum():
+    if cut_off := mark_cut_off(valid).sum():
         text += f"; the horizon stopped {cut_off:,}"
     return text
 
@@ -163,14 +164,11 @@ def explain_no_leader(results: Results) -> str:
     if (trials["stop"] == StopReason.HORIZON).all() and (trials["guard"] == "").any():
         why = "all reached the horizon before quiescence"
         return f"{nobody}: {why}; if they are only slow, allow more time with --horizon"
-    ends: dict[str, str] = {
-        TrialVerdict.NO_LEADER: "elected no leader",
-        TrialVerdict.SPLIT: "ended in disagreement",
-        TrialVerdict.UNKNOWN: "did not become quiescent",
-    }
-    verdicts = trials.loc[~trials["invalid"], "verdict"].value_counts()
-    counts = [f"{count:,} {ends[str(verdict)]}" for verdict, count in verdicts.items()]
-    return f"{nobody}: {' and '.join(counts)}"
+    endings = list_endings(results, CELL_COLUMNS).values()
+    counts = list_failed(endings)
+    if split := sum(ending.split_brains for ending in endings):
+        counts.append(f"{split:,} had split brain")
+    return f"{nobody}: {' and '.join(counts)}" if counts else nobody
 
 
 def describe_violations(results: Results) -> str:

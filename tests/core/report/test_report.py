@@ -48,8 +48,9 @@ def test_what_did_not_finish_is_counted_and_never_averaged(tmp_path: Path) -> No
     assert "boom" in page
     row = row_of(page, "everything", "Bully")
     assert (row["Elected"], row["Messages"], row["Latency, ms"]) == ("3/5", "64", "6.00")
-    assert re.findall(r"\d+", row["What went wrong"]) == ["2", "1", "1", "1", "3", "4", "5"], (
-        "four counts, three trials"
+    assert row["What went wrong"] == (
+        "2 ended without a leader; ✗ 2 violated a property; 1 reached the horizon; 1 ended in an error; 1 invalid"
+        " (trials 3, 4, 5)"
     )
     assert row_of(page, "everything", "Ring")["Messages"] == "—"
     assert row_of(page, "everything", "Ring")["Outcome"] == "no leader"

@@ -181,6 +181,15 @@ def is_spread(*columns: str, scale: float = 1e3) -> Check:
     return check
 
 
+TRUE = ("1", "True")
+
+
+def is_served(row: Row) -> bool:
+    """Whether a quorum followed a leader at the end; older rows say only whether all nodes did, or some."""
+    stored = row.get("serves_at_end")
+    return stored in TRUE if stored else row["verdict"] in ("elected", "split")
+
+
 def is_reason(text: str, rows: list[Row]) -> bool:
     """Whether the numbers of trials are right that ended in an error, without a leader or with several."""
     if rows and is_real(rows[0]):
@@ -189,10 +198,14 @@ def is_reason(text: str, rows: list[Row]) -> bool:
             return text == f"{lacking:,} had no single leader when the trial ended"
         untested = sum(not had_effect(row) for row in rows)
         return text == (f"{untested:,} not tested" if untested else "—")
+    unserved = [row for row in rows if not is_served(row)]
+    unsettled = [row for row in rows if is_served(row) and row["verdict"] != "elected"]
     ends = {
         "ended in an error": sum(row["stop"] == "error" for row in rows),
-        "elected no leader": sum(row["verdict"] == "no_leader" for row in rows),
-        "ended in disagreement": sum(row["verdict"] == "split" for row in rows),
+        "ended without a leader": len(unserved),
+        "ended in disagreement": sum(
+            not (row.get("guard") or row["stop"] == "error" or row.get("livelock") in TRUE) for row in unsettled
+        ),
     }
     for words, count in ends.items():
         found = re.search(rf"([\d,]+) {words}", text)
