@@ -106,5 +106,6 @@ def format_svg(figure: Figure, letters: bool = False) -> str:
     svg = text.getvalue().replace("'DejaVu Sans'", "'DejaVu Sans', Verdana, sans-serif")
     svg = escape_controls(svg)  # those of tooltips, ids and tick labels
     mark = r'<a xlink:href="([^"]*)" target="_blank">(.*?)</a>'
-    titled = r'<g class="mark" pointer-events="all"><title>\1</title>\2</g>'
+    # The rim of a patch would cover its neighbours
+    titled = r'<g class="mark" pointer-events="fill"><title>\1</title>\2</g>'
     return re.sub(mark, titled, svg, flags=re.DOTALL)

@@ -31,6 +31,22 @@ PATTERN_NAMES = {
     r"winner-crash": "winner crashes",
     r"cascade:(\d+)": r"\1 cascading crashes",
     r"crash-recover:after=[\w.]+": "crash and recovery",
+    r"delay:(\d+)ms\+leader-crash": r"crash at \1 ms delay",
+    r"rolling-update:every=([\d.]+)(\w+)": r"rolling update every \1 \2",
+}
+SYSTEM_FAULT_NAMES = {  # by the fault without its duration
+    "power-loss": "power loss",
+    "leader-leave": "graceful shutdown",
+    "service-crash": "backend crash",
+    "service-pause": "backend pause",
+    "service-cut": "backend partition",
+    "service-split": "leader isolated with its server",
+    "lost-answer": "lost reply",
+    "leader-crash+service-crash": "leader and backend crash",
+    "rolling-update": "rolling update",
+    "clock:all,ahead=1h": "all clocks jump ahead",
+    "clock:leader,back=1h": "leader’s clock jumps back",
+    "starve:0.05": "5% CPU quota",
 }
 # Shown instead of a time if most trials of a cell did not end with one leader
 FAILS = "fails"
@@ -121,6 +137,10 @@ def pattern_name(fault: str) -> str:
 
 def fault_title(fault: str) -> str:
     """Return faults in words, as in `leader paused for 600 ms`; uncommon ones keep their label."""
+    kind, length = split_duration(fault)
+    if name := SYSTEM_FAULT_NAMES.get(kind):
+        spaced = re.sub(r"(?<=\d)(?=[a-zµ])", " ", length)
+        return f"{name} for {spaced}" if length else name
     words = pattern_name(fault)
     if words == fault:
         return _describe_timeline(fault)
@@ -150,20 +170,6 @@ def split_duration(fault: str) -> tuple[str, str]:
     found = re.fullmatch(r"(.*?)(?:[:,]for=([\w.]+))?", fault)
     assert found is not None
     return found[1], found[2] or ""
-
-
-def format_fault_name(fault: str, names: Mapping[str, str]) -> str:
-    """Return a fault's name from `names`, with its duration as in `for 600 ms`.
-
-    A fault that is not in `names` is returned unchanged.
-    """
-    kind, length = split_duration(fault)
-    if kind not in names:
-        return fault
-    if not length:
-        return names[kind]
-    spaced = re.sub(r"(?<=\d)(?=[a-zµ])", " ", length)
-    return f"{names[kind]} for {spaced}"
 
 
 def link_delay(fault: str) -> float:

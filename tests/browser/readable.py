@@ -76,6 +76,27 @@ def find_unreadable(page: Any, least: float, whole_page: bool = False) -> list[s
     return list(page.evaluate(FIND, [least, whole_page]))
 
 
+BROKEN_WORDS = """() => {
+  const found = new Set(), range = document.createRange();
+  const walk = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  while (walk.nextNode()) {
+    const node = walk.currentNode;
+    if (node.parentElement.closest("script, style, svg, code") || !node.parentElement.checkVisibility()) continue;
+    for (const word of node.data.matchAll(/\\p{L}{2,}/gu)) {
+      range.setStart(node, word.index);
+      range.setEnd(node, word.index + word[0].length);
+      if (new Set([...range.getClientRects()].map(box => box.top)).size > 1) found.add(word[0]);
+    }
+  }
+  return [...found];
+}"""
+
+
+def find_broken_words(page: Any) -> list[str]:
+    """The words that begin on one line and end on the next, except in commands."""
+    return list(page.evaluate(BROKEN_WORDS))
+
+
 SMALL = """least => [...document.querySelectorAll("a, button, select, summary, label:has(input)")]
   .filter(element => element.checkVisibility({ visibilityProperty: true }) && !element.closest("p, li, td"))
   .map(element => [element.textContent.trim().slice(0, 20), element.getBoundingClientRect()])

@@ -20,5 +20,11 @@ def open_page(tab: Any, path: Path, screen: str = "laptop") -> Any:
     return tab
 
 
+def open_folds(page: Any) -> None:
+    """Open all folds, and wait until the page has heard of it."""
+    page.evaluate("""() => Promise.all([...document.querySelectorAll("details:not([open])")].map(
+      fold => new Promise(done => { fold.ontoggle = () => done(); fold.open = true; })))""")
+
+
 def texts(page: Any, selector: str) -> list[str]:
     return [text.strip() for text in page.locator(selector).all_inner_texts()]

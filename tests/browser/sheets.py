@@ -18,9 +18,9 @@ from bench.trial.row import SystemTrial
 from tests.browser.oracle import Sample, conjugate, find_best, join, sample
 
 HEADS = {
-    "leader-crash": "crash",
-    "pause:leader": "pause",
-    "partition:leader-alone": "partition",
+    "leader-crash": "leader crash",
+    "pause:leader": "leader paused",
+    "partition:leader-alone": "leader isolated",
     "leader-leave": "graceful shutdown",
     "power-loss": "power loss",
     "service-crash": "backend crash",
@@ -152,6 +152,15 @@ def cut_length(fault: str) -> tuple[str, str]:
     """A fault without its length, and that."""
     bare, _, length = fault.replace(",for=", ":for=").partition(":for=")
     return bare, length
+
+
+def name_fault(fault: str) -> str:
+    """The head of its column, with its length."""
+    bare, length = cut_length(fault)
+    if bare not in HEADS:
+        return fault
+    head = HEADS[bare] + (" every 10 s" if bare.startswith("rolling-update") else "")
+    return f"{head} for {length.removesuffix('s')} s" if length else head
 
 
 def name_column(fault: str, cells: Collection[Key]) -> str:
@@ -352,7 +361,7 @@ def expect_row(at: Sheet, who: str, fault: str, ends: Ends) -> dict[str, str]:
     row = {
         "Algorithm": who,
         "Settings": settings,
-        "Election": "first election" if fault == "none" else fault,
+        "Election": name_fault(fault),
         "Nodes": size,
         "Elected": f"{len(ends.good)}/{len(ends.rows)}",
         "Outcome": expect_outcome(who, ends),

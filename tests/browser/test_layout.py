@@ -9,8 +9,8 @@ import pytest
 
 from bench import api
 from bench.report.page.html_report import build_report
-from tests.browser.readable import find_unreadable
-from tests.browser.report_page import SCREENS, open_page, texts
+from tests.browser.readable import find_broken_words, find_unreadable
+from tests.browser.report_page import SCREENS, open_folds, open_page, texts
 from tests.browser.report_page import page as page
 from tests.helpers.figures import draw_only, run_many_patterns
 
@@ -128,11 +128,6 @@ def check_legibility(page: Any) -> list[str]:
     return find_unreadable(page, least=10, whole_page=True)
 
 
-def open_folds(page: Any) -> None:
-    for summary in page.locator("summary").all():
-        summary.click()
-
-
 def test_the_open_page_has_its_parts_in_order(page: Any) -> None:
     assert texts(page, "#findings dt") == ["Messages", "Uniqueness", "Fault tolerance", "Termination"]
     for check in (check_order, check_folds, check_panels, check_bars):
@@ -157,6 +152,34 @@ def test_the_overview_fits(tab: Any, reports: dict[str, Path], screen: str) -> N
 def test_the_table_of_all_algorithms_fits_a_laptop(page: Any) -> None:
     open_folds(page)
     assert select(page, "#simulation .wide", OVERFLOWING) == []
+
+
+def test_a_phone_shows_every_value_of_all_algorithms_beside_its_heading(tab: Any, reports: dict[str, Path]) -> None:
+    page = open_page(tab, reports["reference"], "phone")
+    open_folds(page)
+    assert select(page, ".wide:has(.results), .results td", OVERFLOWING) == []
+    headings = "all => all.map(it => getComputedStyle(it, '::before').content)"
+    assert '"Leader crash: downtime"' in select(page, "#simulation tbody tr:last-child td", headings)
+
+
+@pytest.mark.parametrize("run", ["small_bench", "systems"])
+def test_no_label_breaks_inside_a_word_on_a_phone(tab: Any, reports: dict[str, Path], run: str) -> None:
+    page = open_page(tab, reports[run], "phone")
+    open_folds(page)
+    assert find_broken_words(page) == []
+
+
+@pytest.mark.parametrize("faults", [None, "leader-crash"], ids=["small_bench", "one-fault"])
+def test_suspicions_are_explained_where_they_first_appear(
+    tab: Any, reports: dict[str, Path], tmp_path: Path, faults: str | None
+) -> None:
+    path = reports["small_bench"]
+    if faults:
+        options = {"algorithms": "bully,ring", "nodes": "3,5", "trials": 2, "engine": "simulate"}
+        path = build_report(api.run(**options, faults=faults, profile="default", out=tmp_path / "run"))
+    page = open_page(tab, path)
+    first = page.locator("figure, #overview").filter(has_text="suspicion").first
+    assert "the failure detector reports a silent node" in first.inner_text()
 
 
 def assert_legible_with_the_folds_open(page: Any) -> None:

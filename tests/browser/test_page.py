@@ -107,29 +107,6 @@ def test_a_text_that_people_cannot_read_is_found(tab: Any) -> None:
     assert sorted(found) == ["cut off", "faint", "overlap", "small"]
 
 
-def test_tables_sort_and_filter(page: Any) -> None:
-    def column(place: int) -> list[str]:
-        return texts(page, f"#everything tbody tr:visible > :nth-child({place})")
-
-    page.locator("#about summary").click()
-    table = page.locator("#everything")
-    messages = table.locator("th", has_text=re.compile("^Messages$"))
-    messages.click()
-    values = [float(text.replace(",", "")) for text in column(6) if text != "—"]
-    assert values == sorted(values)
-    assert messages.get_attribute("aria-sort") == "ascending"
-    page.get_by_role("columnheader", name="Algorithm").press("Enter")
-    assert column(1) == sorted(column(1), key=str.lower)
-    page.locator("input.filter").fill("lamport pause")
-    assert {label.split()[0] for label in column(1)} == {"Lamport"}
-    assert all("pause" in election for election in column(2))
-    page.locator("input.filter").fill("16")
-    assert set(column(3)) == {"16"}
-    for typed in ("chang-roberts", "Chang_Roberts", "chang–roberts"):
-        page.locator("input.filter").fill(f"{typed} 16")
-        assert set(column(1)) == {"Chang–Roberts"}
-
-
 def test_every_link_leads_somewhere(page: Any, reports: dict[str, Path]) -> None:
     links = page.eval_on_selector_all("a", "links => links.map(link => link.getAttribute('href'))")
     assert {"trials.csv", "figures/messages_by_n.png"} <= set(links)

@@ -102,7 +102,7 @@ def row_of(page: str, table: str, *words: str) -> dict[str, str]:
     body = page.split(f'<table id="{table}"', 1)[1].split("</table>", 1)[0]
 
     def read(row: str, tag: str) -> list[str]:
-        return [html.unescape(re.sub("<.*?>", "", cell)) for cell in re.findall(f"<{tag}.*?</{tag}>", row, re.S)]
+        return [html.unescape(re.sub("<[^>]*>", "", cell)) for cell in re.findall(f"<{tag}.*?</{tag}>", row, re.S)]
 
     heads, *rows = body.split("<tr>")[1:]
     cells = next(cells for row in rows if {*words} <= {*(cells := read(row, "t[hd]"))})

@@ -160,14 +160,14 @@ class Rate(Continuous):
 
 # -- the measures of every output ----------------------------------------------------------------
 
+SUSPICIONS = "the messages in which the failure detector reports a silent node"
 OWN_TIMEOUT = "of which {} ms are its own timeout"
 MESSAGES = Measure(
     name="Messages",
     column="messages",
     unit="messages",
     note="All messages of an election and its announcement, also those to dead nodes; after "
-    "several crashes, of all elections. Heartbeats do not count, nor does what the failure "
-    "detector sends about its suspicions.",
+    f"several crashes, of all elections. Heartbeats do not count, nor do suspicions, {SUSPICIONS}.",
     stages=(Stage.FIRST_ELECTION, Stage.LEADER_CRASH),
     caveats=(Caveat.PERIODIC,),
     explanation="plus {} suspicions",

@@ -23,7 +23,7 @@ from bench.trial.failure_detector import Detector
 from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
     algorithm_label,
-    fault_label,
+    fault_title,
     format_range,
     format_setting,
     join_names,
@@ -233,7 +233,7 @@ def list_left_out(results: Results) -> list[tuple[str, str]]:
     algorithms = defaultdict[tuple[str, str], list[str]](list)
     for exclusion in results.metadata.not_applicable:
         detector = " with heartbeats" if exclusion.detector != Detector.PERFECT else ""
-        where = f"{fault_label(exclusion.fault)}{detector}, {ENGINE_LABELS[exclusion.engine]}"
+        where = f"{fault_title(exclusion.fault)}{detector}, {ENGINE_LABELS[exclusion.engine]}"
         algorithms[where, exclusion.reason].append(algorithm_label(exclusion.algorithm))
     reasons = defaultdict[str, list[str]](list)
     for (where, reason), names in algorithms.items():

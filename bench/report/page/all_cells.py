@@ -26,13 +26,32 @@ from bench.trial.format_names_and_units import (
 
 MAX_TRIALS_NAMED = 3  # of those that went wrong
 EMPTY_CELL = "—"  # an empty cell
+NAME_HEAD = "Election"  # of the column that names the fault
+SPELLING = "spelling"  # of the fault on the command line; no column, but the tooltip of its name
 TableLine = dict[str, str]  # by column
 
 
 def tabulate_everything(results: Results) -> Grid:
     """Tabulate every algorithm or system under every fault at every size."""
-    heads, rows = align_lines(list_lines(results))
-    return make_grid(heads or [""], rows)
+    lines = list_lines(results)
+    spellings = [line.pop(SPELLING) for line in lines]
+    heads, rows = align_lines(lines)
+    grid = make_grid(heads or [""], rows)
+    for column in grid.columns:
+        if column.head == NAME_HEAD:
+            names = zip(column.entries, spellings, strict=True)
+            column.entries[:] = [name._replace(tooltip=spelling) for name, spelling in names]
+    return grid
+
+
+def suggest_filter(everything: Grid) -> str:
+    """Return an example for the filter of that table: the algorithm, fault and size of a row."""
+    columns = {column.head: column.entries for column in everything.columns}
+    examples = []
+    for row, algorithm in enumerate(everything.labels):
+        fault, _, _ = columns[NAME_HEAD][row].text.partition(", ")
+        examples.append(f"{algorithm} {fault} {columns['Nodes'][row].text}".lower())
+    return min(examples, key=len, default="")
 
 
 def align_lines(lines: list[TableLine]) -> tuple[list[str], list[list[str]]]:
@@ -64,7 +83,8 @@ def _list_algorithms(book: Results) -> Iterator[TableLine]:
             change = baseline.compare_outcome(section, name)
             yield {
                 "Algorithm": book.variant(name).label,
-                "Election": section.conditions.label,
+                NAME_HEAD: section.title,
+                SPELLING: section.conditions.label,
                 "Nodes": f"{section.n:,}",
                 "Elected": f"{ending.elected:,}/{ending.trials:,}",
                 "Outcome": ending.text,
@@ -115,7 +135,8 @@ def _list_systems(systems: Results) -> Iterator[TableLine]:
         yield {
             "Algorithm": cell.key.algorithm,
             "Settings": cell.key.parameters,
-            "Election": cell.conditions.label,
+            NAME_HEAD: cell.conditions.title,
+            SPELLING: cell.conditions.label,
             "Nodes": f"{cell.key.n:,}",
             "Elected": f"{ending.elected:,}/{ending.trials:,}",
             "Outcome": ending.text,

@@ -26,7 +26,7 @@ from bench.report.narrative.run_metadata import (
     list_reasons,
     shorten_run_path,
 )
-from bench.report.page.all_cells import tabulate_everything
+from bench.report.page.all_cells import suggest_filter, tabulate_everything
 from bench.report.page.embedded_traces import pack_traces
 from bench.report.page.page_folds import collect_folded_tables
 from bench.report.page.page_rendering import render_page
@@ -150,6 +150,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
     if projections and book.projections:
         projection_notes = describe_projections(book.projections)
     matrices = list_matrices(results.systems)
+    everything = tabulate_everything(results)
     return {
         **_view_open_part(results),
         "folded": collect_folded_tables(results),
@@ -170,7 +171,8 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "projections": projections,
         "projection_notes": projection_notes,
         "left_out": list_left_out(results),
-        "everything": tabulate_everything(results),
+        "everything": everything,
+        "filter_example": suggest_filter(everything),
         "reasons": list_reasons(results.systems),
         "meanings": list_meanings(results),
         "facts": list_facts(results),

@@ -8,6 +8,7 @@ from typing import Any
 import jinja2
 
 from bench.report.page.page_views import HELPERS, style_column
+from bench.report.page.sort_ranks import rank_entries, rank_names
 from bench.report.table.grids import Grid
 from bench.trial.format_names_and_units import capitalize_title
 
@@ -40,6 +41,7 @@ def _make_environment() -> jinja2.Environment:
         undefined=jinja2.StrictUndefined,
     )
     environment.filters |= {"sentence": _format_heading, "style_column": style_column}
+    environment.filters |= {"rank_entries": rank_entries, "rank_names": rank_names}
     return environment
 
 

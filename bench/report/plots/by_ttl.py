@@ -40,7 +40,7 @@ def _draw_outages(axis: Axes, crashed: pd.DataFrame) -> None:
         outages = trials["leaderless_s"]
         axis.plot(trials["ttl"], outages, marker, color=colour, markersize=4, alpha=0.5)
         axis.plot(outages.groupby(trials["ttl"]).median(), color=colour, label=name)
-    axis.set(title="the leader crashes", ylabel="leaderless time (s)", yscale="log")
+    axis.set(title="leader crash", ylabel="leaderless time (s)", yscale="log")
 
 
 def _draw_failovers(axis: Axes, paused: pd.DataFrame) -> None:

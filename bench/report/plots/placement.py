@@ -5,10 +5,12 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
+from bench.report.data.measures import SUSPICIONS
 from bench.report.plots.drawing.layout import PanelInfo, ReportFigure
 from bench.report.plots.drawing.svg_panels import FigurePanel
 from bench.report.plots.figure_spec import FigureSpec, Place
 from bench.report.table.captions import describe_caveats, describe_omissions
+from bench.report.table.entries import TERMS
 
 MAX_TOP_PANELS = 4  # more would push the table far down
 # A fold links a larger figure, so that the page can be mailed. That of six more failure patterns
@@ -77,13 +79,21 @@ def split_figure(
         if place is Place.TOP and spec.otherwise in places:
             more = pluralize(places.count(spec.otherwise), "more panel")
             caption = f"{caption} A fold below has {more}.".strip()
-        notes = [*omissions, *figure.notes, *remarks]
-        stem = f"{spec.stem}-{len(parts) + 1}" if parts else spec.stem
         own = [panels[number] for number in numbers]
+        notes = [*omissions, *figure.notes, *remarks]
+        notes += _define_suspicions(own, [caption, *notes])
+        stem = f"{spec.stem}-{len(parts) + 1}" if parts else spec.stem
         part = RenderedFigure(stem, caption, own, title, [*dict.fromkeys(notes)], place)
         part = part._replace(has_small_panels=figure.has_small_panels)
         parts.append(_link_if_large(part, f"figures/{spec.stem}.svg"))
     return parts
+
+
+def _define_suspicions(panels: Sequence[FigurePanel], texts: Sequence[str]) -> list[str]:
+    """Say what suspicions are, if some panels mention them and the texts below them do not."""
+    is_mentioned = any("suspicion" in panel.svg.lower() for panel in panels)
+    is_defined = any(SUSPICIONS in text for text in texts)
+    return [TERMS["suspicions"]] if is_mentioned and not is_defined else []
 
 
 def _link_if_large(part: RenderedFigure, file: str) -> RenderedFigure:

@@ -15,12 +15,12 @@ from bench.report.plots.drawing.layout import (
     ALGORITHM_GID_PREFIX,
     MARGINS,
     PANEL,
-    add_tooltips,
     describe_conditions,
     make_panel_figure,
     set_value_axis,
 )
 from bench.report.plots.drawing.style import algorithm_style, line_weight
+from bench.report.plots.drawing.tooltips import add_tooltips
 from bench.report.table.cells import Cell, list_cells
 
 # In fractions of the panel: between a point and its label, of a character, and of a line
@@ -71,7 +71,7 @@ def _draw_point(axis: Axes, name: str, label: str, hops: float, cell: Cell) -> N
     ).get_children():
         artist.set_gid(ALGORITHM_GID_PREFIX + name)
     text = f"{label}, {hops:g} hops: {cell.format(has_interval=True)} messages"
-    add_tooltips(axis, [hops], [cell.value], [text], name)
+    add_tooltips(axis, [hops], [cell.value], [text])
 
 
 def _label_points(axis: Axes, points: dict[str, tuple[float, float]]) -> None:

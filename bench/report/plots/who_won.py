@@ -17,13 +17,13 @@ from bench.report.data.winners import count_wins, get_one_graph, label_nodes
 from bench.report.plots.drawing.graph_layout import Points, lay_out
 from bench.report.plots.drawing.layout import (
     Margins,
-    add_tooltips,
     make_panel_figure,
 )
 from bench.report.plots.drawing.page_figure import MAX_PANELS
 from bench.report.plots.drawing.style import (
     algorithm_style,
 )
+from bench.report.plots.drawing.tooltips import add_tooltips
 from bench.report.table.sections import order_algorithms
 from bench.trial.format_names_and_units import format_trial_counts
 from bench.trial.network.graph import Graph
@@ -74,7 +74,7 @@ def _draw_wins(
     areas = WINNER_AREA * wins.to_numpy()
     axis.scatter(xs, ys, s=areas, color=colour, alpha=0.6, linewidth=0, zorder=2)
     texts = [f"{labels[position]}: {wins[position]:.0%}" for position in wins.index]
-    add_tooltips(axis, xs, ys, texts, name)
+    add_tooltips(axis, xs, ys, texts)
 
     is_small = len(labels) <= MAX_LABELLED_NODES
     halo: Any = [withStroke(linewidth=2, foreground="w")]

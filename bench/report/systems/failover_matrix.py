@@ -18,7 +18,6 @@ from bench.report.data.results import Results
 from bench.report.systems.claims import FastestFailover, NotRecommended
 from bench.report.systems.failover_race import Racer, list_racers
 from bench.report.systems.fault_columns import (
-    FAULT_HEADS,
     column_order,
     divide_columns,
     list_chart_columns,
@@ -27,7 +26,7 @@ from bench.report.systems.matrix_cells import UNKNOWN, MatrixCell, make_matrix_c
 from bench.report.systems.recipe_rating import choose_recipe, rate_recipes
 from bench.report.table.system_cells import SystemCell, list_system_cells
 from bench.trial.faults.spec import FaultSpec
-from bench.trial.format_names_and_units import format_fault_name, format_time, join_names
+from bench.trial.format_names_and_units import fault_title, format_time, join_names
 
 Spots = dict[tuple[str, str], MatrixCell]  # by system and kind of fault
 
@@ -142,7 +141,7 @@ def list_matrices(systems: Results) -> list[Matrix]:
         cells = places[settings, n]
         met = dict.fromkeys(kind for _, kind in cells)  # each once
         kinds = sorted(met, key=column_order)
-        heads = {kind: format_fault_name(kind, FAULT_HEADS) for kind in kinds}
+        heads = {kind: fault_title(kind) for kind in kinds}
 
         trials = systems.trials
         has_settings = trials["parameters"] == settings
@@ -206,7 +205,7 @@ def _list_failures(cells: Spots, heads: dict[str, str]) -> str:
 
     names = {name for name, _ in failed}
     every = len({name for name, _ in cells})
-    parts = join_names([f"{count} after a {head}" for head, count in counts.most_common()])
+    parts = join_names([f"{count} under “{head}”" for head, count in counts.most_common()])
     return f"{len(names)} of {every} had no single leader when their trials ended: {parts}."
 
 

@@ -1,4 +1,4 @@
-"""Name and order the faults of real systems, and divide them into tables that fit a phone."""
+"""Order the faults of real systems, and divide them into tables that fit a phone."""
 
 from collections.abc import Iterator
 from itertools import groupby
@@ -9,42 +9,40 @@ MAX_COLUMNS = 6
 FAILOVER_TITLE = "Failover time after a fault of the leader"
 DISTANCE_TITLE = "Failover time after a leader crash, by the delay between servers"
 OTHER_TITLE = "Leaderless time in other cases"
-TABLES = {  # by title, the heading of each fault, in their order
-    FAILOVER_TITLE: {
-        "leader-crash": "crash",
-        "pause:leader": "pause",
-        "partition:leader-alone": "partition",
-        "power-loss": "power loss",
-        "leader-leave": "graceful shutdown",
-    },
-    "Leaderless time after a fault of the backend": {
-        "service-crash": "backend crash",
-        "service-pause": "backend pause",
-        "service-cut": "backend partition",
-        "service-split": "leader isolated with its server",
-        "lost-answer": "lost reply",
-        "leader-crash+service-crash": "leader and backend crash",
-    },
-    DISTANCE_TITLE: {
-        f"delay:{delay}ms+leader-crash": f"crash at {delay} ms delay" for delay in (5, 50, 150, 300)
-    },
-    OTHER_TITLE: {
-        "none": "first election",
-        "rolling-update": "rolling update",
-        "clock:all,ahead=1h": "all clocks jump ahead",
-        "clock:leader,back=1h": "leader’s clock jumps back",
-        "starve:0.05": "5% CPU quota",
-    },
+TABLES = {  # by title, the faults in their order
+    FAILOVER_TITLE: (
+        "leader-crash",
+        "pause:leader",
+        "partition:leader-alone",
+        "power-loss",
+        "leader-leave",
+    ),
+    "Leaderless time after a fault of the backend": (
+        "service-crash",
+        "service-pause",
+        "service-cut",
+        "service-split",
+        "lost-answer",
+        "leader-crash+service-crash",
+    ),
+    DISTANCE_TITLE: tuple(f"delay:{delay}ms+leader-crash" for delay in (5, 50, 150, 300)),
+    OTHER_TITLE: (
+        "none",
+        "rolling-update",
+        "clock:all,ahead=1h",
+        "clock:leader,back=1h",
+        "starve:0.05",
+    ),
 }
-FAULT_HEADS = {fault: head for heads in TABLES.values() for fault, head in heads.items()}
+FAULT_ORDER = [fault for faults in TABLES.values() for fault in faults]
 CHART_FAULTS = ("leader-crash", "pause:leader", "partition:leader-alone")
 
 
 def table_title(fault: str) -> str:
     """Return the title of the table that shows a fault."""
     kind = read_fault(fault).kind
-    for title, heads in TABLES.items():
-        if kind in heads:
+    for title, faults in TABLES.items():
+        if kind in faults:
             return title
     return OTHER_TITLE
 
@@ -55,9 +53,9 @@ def shows_failover(fault: str) -> bool:
 
 
 def column_order(fault: str) -> tuple[int, float]:
-    """Return the sort key of a fault: as in `FAULT_HEADS`, then by duration."""
+    """Return the sort key of a fault: as in `FAULT_ORDER`, then by duration."""
     spec = read_fault(fault)
-    rank = [*FAULT_HEADS, spec.kind].index(spec.kind)
+    rank = [*FAULT_ORDER, spec.kind].index(spec.kind)
     return rank, spec.duration.number if spec.duration else 0
 
 

@@ -68,7 +68,7 @@ def _describe_trials(cell: SystemCell) -> MatrixCell:
     untested = cell.tally.untested
     # A lock that stays taken for the whole fault is a result, but not one on split brain
     if untested == valid and not made.more:
-        return MatrixCell(NOT_TESTED, detail=f"{cell.conditions.label} had no effect")
+        return MatrixCell(NOT_TESTED, detail=f"{cell.conditions.title} had no effect")
     notes = [made.more] if made.more else []
     if untested:
         notes.append(f"{untested:,} of {valid:,}: split brain {NOT_TESTED}")
@@ -93,7 +93,7 @@ def _describe_time(cell: SystemCell) -> MatrixCell:
         text=format_time(time.value),
         heat=_heat(time.value),
         more="as long as the fault" if fills_fault and time.value >= leaderless.value else "",
-        detail=f"{cell.conditions.label}: {span} in {pluralize(time.trials, 'trial')}",
+        detail=f"{cell.conditions.title}: {span} in {pluralize(time.trials, 'trial')}",
         time=time.value,
     )
 

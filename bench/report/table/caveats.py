@@ -4,7 +4,7 @@ import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from algorithms import ALGORITHMS
-from bench.report.data.measures import Caveat
+from bench.report.data.measures import SUSPICIONS, Caveat
 from bench.report.data.results import Results
 from bench.report.table.cells import PERFECT_DETECTOR, Cell, Detection
 from bench.report.table.sections import Column
@@ -66,7 +66,7 @@ def list_omissions(labelled: Iterable[tuple[str, Cell]]) -> Iterator[str]:
     omitting = [(label, cell) for label, cell in labelled if cell.omitted]
     if any(not cell.measure.is_time for _, cell in omitting):
         # Without their number, which grows with the length of a fault
-        yield "Not counted: the messages of the failure detector."
+        yield f"Not counted: heartbeats, and suspicions, {SUSPICIONS}."
     if waiting := [(label, cell) for label, cell in omitting if cell.measure.is_time]:
         labels, cells = zip(*waiting, strict=True)
         who = name_some([*dict.fromkeys(labels)])

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 
 from bench.report.data.grouping import mark_faults
-from bench.report.data.measures import Measure
+from bench.report.data.measures import SUSPICIONS, Measure
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
 from bench.report.table.cells import Cell
@@ -23,7 +23,7 @@ TERMS = {
     "election latency": LATENCY_TERM,
     "downtime": "Downtime: the time without a leader that a majority of {voters} follows{others}.",
     "failover": "Failover: from the fault until another node leads.",
-    "suspicions": "Suspicions: the failure detector's messages, other than its heartbeats.",
+    "suspicions": f"Suspicions: {SUSPICIONS}.",
     TWO_LEADERS_HEAD: "“–”: {unseen}.",
     "unfinished": "Unfinished: the trials without one stable leader that all live nodes follow.",
     "succeeded": "Succeeded: all nodes agreed on a stable leader, and there was no split brain.",

@@ -29,7 +29,7 @@ from bench.report.table.pattern_cells import (
 from bench.report.table.sections import Section, list_sections, order_algorithms
 from bench.report.table.sheets import list_sheets
 from bench.trial.faults.spec import FaultSpec, read_fault
-from bench.trial.format_names_and_units import capitalize_title, fault_title, spell_number
+from bench.trial.format_names_and_units import capitalize_title
 
 Cells = dict[Property, dict[str, PatternCell]]  # and by algorithm
 
@@ -147,31 +147,18 @@ def _is_fault(fault: FaultSpec) -> bool:
 def _list_patterns(part: Results, overview: Overview, remark: str = "") -> Iterator[Pattern]:
     """Yield each pattern of a part of the run at each size, for the overview's algorithms."""
     sections = list_sections(part)
-    uses = Counter((_name_pattern(section), section.n) for section in sections)
+    uses = Counter((section.short_title, section.n) for section in sections)
     for section in sections:
         keys = [key for key in section.keys if key.algorithm in overview.book.main.algorithms]
         if not keys:
             continue
-        title = _name_pattern(section)
+        title = section.short_title
         if uses[title, section.n] > 1:
             title = section.title
         if section.n != overview.sheet.n:
             title += f", {pluralize(section.n, 'node')}"
         cells = measure_section(part, section._replace(keys=keys), overview.sheet.time)
         yield Pattern(capitalize_title(title) + remark, section, cells)
-
-
-def _name_pattern(section: Section) -> str:
-    """Return a heading that can also begin a sentence, as `leader crashes` does."""
-    fault = section.conditions.spec
-    title = section.short_title
-    if fault.is_leader_crash:
-        return title.replace(fault_title(fault.text), "leader crashes")
-    is_one_group = fault.is_final and len(fault.parts) == 1 and 1 < fault.largest_group < section.n
-    if is_one_group and fault.unseats_leader and section.lacks_majority:
-        words = f"{spell_number(int(fault.largest_group))} of {spell_number(section.n)} crash"
-        return ", ".join([words, *section.conditions.phrases, *section.conditions.remarks])
-    return title
 
 
 # -- which columns are shown ---------------------------------------------------------------------

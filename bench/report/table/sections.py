@@ -23,8 +23,6 @@ from bench.report.data.statistic import MEAN, MEDIAN, median_interval
 from bench.report.data.winners import list_measures
 from bench.report.table.cells import Cell, list_cells
 from bench.report.table.outcomes import Ending, Outcome
-from bench.trial.faults.wording import PARTITION_NAMES
-from bench.trial.format_names_and_units import spell_number
 
 ROUNDING = 1e-6  # a relative difference below this is none
 # One such cell leaves its column without a ranking. CPU-bound times change their order from run to
@@ -86,9 +84,6 @@ class Section(NamedTuple):
     @property
     def title(self) -> str:
         title = self.conditions.heading
-        # Dead or crashed nodes would change these numbers
-        if len(self.conditions.spec.node_faults) == 1 and not any(it.dead for it in self.keys):
-            title = title.replace(PARTITION_NAMES["majority"], _count_isolated(self.n))
         return f"{title}, {Caveat.NO_MAJORITY.value}" if self.lacks_majority else title
 
     def format_row_title(self, time: Measure | None = None) -> str:
@@ -119,12 +114,6 @@ class Section(NamedTuple):
 
     def has_values(self, measure: Measure) -> bool:
         return any(cell.quantity for cell in self.columns[measure].values())
-
-
-def _count_isolated(n: int) -> str:
-    """Say how many followers `partition:majority` isolates together, among `n` nodes."""
-    count = (n - 1) // 2
-    return f"{spell_number(count)} {'follower' if count == 1 else 'followers'} isolated"
 
 
 def list_rivals(column: Column) -> list[str]:

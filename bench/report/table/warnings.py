@@ -219,8 +219,8 @@ def _format_broken_cells(results: Results, broken: pd.DataFrame) -> str:
     places = []
     for name, fault in cells.itertuples(index=False, name=None):
         algorithm = results.variant(name).label
-        election = results.conditions(fault).label
-        places.append(f"{algorithm} under {election}")
+        election = results.conditions(fault).title
+        places.append(f"{algorithm} under “{election}”")
     return _list_some(places)
 
 

@@ -98,7 +98,7 @@ def test_the_fold_shows_the_other_paths_and_names_those_that_repeat_the_crash(be
     assert "no majority alive" in title
     assert read_rows(figure.axes[0])["Raft"] == "no leader until the trial ended"
     assert "leader paused" in figure.notes[0]
-    assert figure.notes[1] == "No downtime in the median trials: two followers isolated for 1 s."
+    assert figure.notes[1] == "No downtime in the median trials: half the followers isolated for 1 s."
     assert not any(it.startswith("Leader crash") for it in list_titles(draw(bench, "leaders_by_time")))
 
 

@@ -12,6 +12,7 @@ from bench.report.systems.advice import answer_service
 from bench.report.systems.claims import Advice, Claim, NotFaster, NotRecommended
 from bench.report.systems.recipe_rating import rate_recipes
 from bench.report.text.terminal_summary import summary_table
+from bench.trial.format_names_and_units import fault_title
 from bench.trial.row import SystemTrial, Trial
 from tests.helpers.fake_runs import make_trial, row_of, write_run
 from tests.helpers.fake_system_runs import HANG, recipe, results_of, systems, timed
@@ -150,7 +151,7 @@ def test_the_page_shows_real_systems(tmp_path: Path) -> None:
         row.trial = number
     folder = write_run(tmp_path / "r", rows)
     text = build_report(folder).read_text()
-    row = row_of(text, "everything", "redlock", HANG)
+    row = row_of(text, "everything", "redlock", fault_title(HANG))
     heads = ("Elected", "Leaderless, ms", "Leaderless range", "Two leaders, ms", "Stale operations accepted")
     assert [row[head] for head in heads] == ["3/3", "3.00", "2.00–4.00", "1,500", "12 of 12"]
     assert row_of(text, "everything", "Bully")["Messages"] == "64"
@@ -158,4 +159,4 @@ def test_the_page_shows_real_systems(tmp_path: Path) -> None:
     answer = str(summary_table(folder).caption)
     assert "operations of stale leaders" in answer
     for fault in ("leader-crash", HANG):  # the answer and the table say the same
-        assert f"in {row_of(text, 'everything', 'etcd-lease', fault)['Leaderless, ms']} ms" in answer
+        assert f"in {row_of(text, 'everything', 'etcd-lease', fault_title(fault))['Leaderless, ms']} ms" in answer

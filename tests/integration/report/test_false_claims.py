@@ -98,7 +98,9 @@ def headline(town: Results, lie: str) -> str:
 
 def table(_town: Results, lie: str) -> str:
     """The row of the report."""
-    return " ".join(row_of(Path("all/report.html").read_text(), "everything", lie, "leader-crash").values())
+    return " ".join(
+        row_of(Path("all/report.html").read_text(), "everything", lie, "leader crash, all nodes notice").values()
+    )
 
 
 def compare(town: Results, lie: str) -> str:

@@ -97,7 +97,7 @@ def test_the_simulated_algorithms_have_a_column_for_each_fault(tmp_path):
         "First election, all nodes start: messages": [["15"], ["16"]],
         "First election, all nodes start: election latency": [["1,000 ms"], ["1,000 ms"]],
         "Among 32 nodes: messages": [["50"], ["60"]],
-        "Leader crashes: downtime": [["200 ms"], ["200 ms"]],
+        "Leader crash: downtime": [["200 ms"], ["200 ms"]],
         "Leader isolated for 1 s: downtime": [["split brain", "downtime 200 ms"], ["stale leader", "downtime 200 ms"]],
     }
 

@@ -45,7 +45,7 @@ def test_each_pattern_has_a_time_or_an_outcome_for_each_algorithm(results: Resul
 def test_a_cell_that_was_left_out_says_why(results: Results, monkeypatch: pytest.MonkeyPatch) -> None:
     draw_only(monkeypatch, "failure_patterns")
     ((where, why),) = list_left_out(results)
-    assert where.startswith("leader-crash+loss:0.05")
+    assert where.startswith("crash, 5% loss")
     assert why == "Bully: assumes reliable channels."
     assert why in build_report(results).read_text()
     figure = api.draw(results, "failure_patterns")

@@ -59,8 +59,8 @@ def test_a_longer_fault_stands_after_a_shorter_one(tmp_path: Path) -> None:
     faults = ["churn", *(f"pause:leader,for={time}" for time in ("2s", "100ms", "1s", "500ms")), "loss:0.1"]
     rows = systems(*(("redis-lock", fault, 0.1, 0, 0, 1.0) for fault in faults))
     (matrix,) = list_matrices(results_of(tmp_path / "r", rows).systems)
-    hangs = [f"pause for {time}" for time in ("100 ms", "500 ms", "1 s", "2 s")]
-    assert matrix.heads == [*hangs, "churn", "loss:0.1"], "and faults without a head of their own as they ran"
+    hangs = [f"leader paused for {time}" for time in ("100 ms", "500 ms", "1 s", "2 s")]
+    assert matrix.heads == [*hangs, "churn", "first election, 10% loss"], "and other faults as they ran"
 
 
 def test_an_older_run_lies_under_a_newer_one(tmp_path: Path) -> None:
@@ -116,7 +116,7 @@ def test_a_system_that_never_elects_is_told_at_every_setting(tmp_path: Path) -> 
     usual, library = list_matrices(results.systems)
     assert (usual.settings, library.settings) == ("benchmark", "library defaults")
     assert re.match(r"redis-lock .* 2\.60 s", usual.winner)
-    assert re.match(r"redis-lock: no leader .* 60\.0 s.*\(crash\)", library.never)
+    assert re.match(r"redis-lock: no leader .* 60\.0 s.*\(leader crash\)", library.never)
     page = build_report(results).read_text()
     assert page.count('class="never"') == 1
     assert page.count("“library defaults”</a>, redis-lock: no leader") == 1
@@ -138,7 +138,7 @@ def test_many_that_are_as_fast_are_named_at_a_glance(tmp_path: Path) -> None:
 def test_an_older_run_of_systems_lies_under_a_newer_one(tmp_path: Path) -> None:
     """Neither has an election of an algorithm."""
     old, new = (results_of(tmp_path / str(crash), recipe("etcd-lease", crash, 2.6)) for crash in (3.5, 2.5))
-    row = row_of(build_report(new, old).read_text(), "everything", "etcd-lease", "leader-crash")
+    row = row_of(build_report(new, old).read_text(), "everything", "etcd-lease", "leader crash")
     assert (row["Leaderless, ms"], row["Leaderless, before"]) == ("2,501", "3,501")
 
 

@@ -239,14 +239,14 @@ def test_of_equal_columns_uniqueness_names_the_longest(tmp_path):
 @pytest.mark.parametrize(
     ("profile", "fault", "titles"),
     [
-        ("pipes", "pause:leader,for=50ms", ["Leader crashes, perfect detector", "Leader paused for 50 ms, heartbeats"]),
-        ("default", "pause:leader,for=1s", ["Leader crashes", "Leader paused for 1 s"]),
+        ("pipes", "pause:leader,for=50ms", ["Leader crash, perfect detector", "Leader paused for 50 ms, heartbeats"]),
+        ("default", "pause:leader,for=1s", ["Leader crash", "Leader paused for 1 s"]),
         (
             "default",
             "cut:f1,for=1s",
-            ["Leader crashes, detector probe=all", "Follower 1 isolated for 1 s, detector direct"],
+            ["Leader crash, detector probe=all", "Follower 1 isolated for 1 s, detector direct"],
         ),
-        ("default", "partition:majority,for=1s", ["Leader crashes", "Two followers isolated for 1 s"]),
+        ("default", "partition:majority,for=1s", ["Leader crash", "Half the followers isolated for 1 s"]),
     ],
 )
 def test_headings_say_how_columns_differ(tmp_path, profile, fault, titles):

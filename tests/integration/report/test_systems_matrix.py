@@ -6,7 +6,7 @@ import pytest
 
 from bench.report.page.html_report import build_report
 from bench.report.systems.failover_matrix import list_matrices
-from bench.report.systems.fault_columns import FAULT_HEADS, MAX_COLUMNS, divide_columns
+from bench.report.systems.fault_columns import FAULT_ORDER, MAX_COLUMNS, divide_columns
 from bench.report.systems.matrix_cells import MatrixCell
 from bench.report.systems.recipe_rating import rate_recipes
 from bench.trial.row import SystemTrial
@@ -69,7 +69,7 @@ def test_a_program_with_split_brain_after_a_backend_crash_is_not_recommended(tmp
 
 
 def test_each_fault_is_in_one_table_that_fits_a_phone() -> None:
-    faults = [*FAULT_HEADS, *(f"loss:0.{digit}" for digit in range(1, 9))]
+    faults = [*FAULT_ORDER, *(f"loss:0.{digit}" for digit in range(1, 9))]
     tables = [columns for _, columns in divide_columns(faults)]
     assert [column for table in tables for column in table] == list(range(len(faults)))
     assert max(len(table) for table in tables) == MAX_COLUMNS

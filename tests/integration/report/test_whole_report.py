@@ -239,7 +239,7 @@ def test_an_error_of_ours_is_told_from_a_result(tmp_path: Path) -> None:
     rows.append(noticed(4, fault=PAUSE, violations=2))
     results = read(tmp_path / "s", rows)
     told = describe_violations(results)
-    assert re.fullmatch("1 trial violated .* in this suite: Bully under pause:leader.*", told)
+    assert re.fullmatch("1 trial violated .* in this suite: Bully under “leader paused.*", told)
     assert f'<p class="alarm">{told}.</p>' in build_report(results.folder).read_text()
 
 

@@ -18,9 +18,11 @@ def list_printed(results: Results) -> Iterator[tuple[str, Line]]:
 
 def list_page(results: Results) -> Iterator[Line]:
     """The lines of the table that the page has of everything."""
-    for cells in read_lines(tabulate_everything(results)):
+    grid = tabulate_everything(results)
+    labels = [entry.tooltip for column in grid.columns if column.head == "Election" for entry in column.entries]
+    for cells, label in zip(read_lines(grid), labels, strict=True):
         name = name_one(cells["Algorithm"], cells.get("Settings", "—").strip("—"))
-        yield Line(name, cells["Election"], int(cells["Nodes"].replace(",", "")), cells)
+        yield Line(name, label, int(cells["Nodes"].replace(",", "")), cells)
 
 
 def list_services(results: Results) -> Iterator[Line]:

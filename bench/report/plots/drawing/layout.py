@@ -12,7 +12,6 @@ import pandas as pd
 from matplotlib.artist import Artist
 from matplotlib.axes import Axes
 from matplotlib.axis import Axis
-from matplotlib.collections import CircleCollection
 from matplotlib.figure import Figure
 from matplotlib.font_manager import FontProperties
 from matplotlib.lines import Line2D
@@ -334,36 +333,6 @@ def _keep_apart(heights: Sequence[float], least: float) -> list[float]:
         moved[place] = min(moved[place], ceiling)
         ceiling = moved[place] - least
     return moved
-
-
-def add_tooltips(
-    axis: Axes,
-    x: Iterable[float],
-    y: Iterable[float],
-    texts: Iterable[str],
-    name: str = "",
-) -> None:
-    """Give points a tooltip; `name` is the algorithm to which they belong, if any."""
-    places = []
-    words = []
-    for across, up, text in zip(x, y, texts, strict=True):
-        if np.isfinite(across) and np.isfinite(up):
-            places.append((across, up))
-            words.append(text)
-    if not places:
-        return
-    circles = CircleCollection(
-        [150],
-        offsets=places,
-        offset_transform=axis.transData,
-        urls=words,
-        alpha=0,
-        zorder=5,
-    )
-    if name:
-        circles.set_gid(ALGORITHM_GID_PREFIX + name)
-    circles.set_in_layout(False)
-    axis.add_collection(circles, autolim=False)
 
 
 # -- axes ----------------------------------------------------------------------------------------

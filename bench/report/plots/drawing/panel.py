@@ -21,7 +21,7 @@ from bench.report.data.grouping import Values
 from bench.report.data.measures import ELECTED, SUCCEEDED, Caveat
 from bench.report.data.statistic import MEAN, MEDIAN
 from bench.report.plots.drawing.cell_distributions import draw_cells
-from bench.report.plots.drawing.layout import ALGORITHM_GID_PREFIX, POINTS, add_tooltips
+from bench.report.plots.drawing.layout import ALGORITHM_GID_PREFIX, POINTS
 from bench.report.plots.drawing.scales import (
     MARGIN,
     add_option_ticks,
@@ -33,6 +33,7 @@ from bench.report.plots.drawing.scales import (
     set_percent_scale,
 )
 from bench.report.plots.drawing.style import Style, line_weight
+from bench.report.plots.drawing.tooltips import add_tooltips
 from bench.report.table.by_axis import Curve, Panel, Point
 from bench.report.table.captions import label_measure
 
@@ -230,7 +231,7 @@ def _draw_lines(axes: Axes, panel: Panel, look: Look) -> None:
             across = [float(point.x or 0) for point in curve.points]
             values = [_scale(point)[0] for point in curve.points]
             texts = [_describe(panel, curve, point) for point in curve.points]
-            add_tooltips(axes, across, values, texts, curve.name)
+            add_tooltips(axes, across, values, texts, transform)
 
 
 def compare_curves(curve: Curve, other: Curve) -> float:
@@ -408,5 +409,5 @@ def _draw_dots(axes: Axes, panel: Panel, look: Look) -> list[float]:
         if _is_untested(point):
             _draw_question_marks(axes, [value], [row], ink)
         if look.is_on_page:
-            add_tooltips(axes, [value], [row], [_describe(panel, curve, point)], curve.name)
+            add_tooltips(axes, [value], [row], [_describe(panel, curve, point)])
     return positions

@@ -30,6 +30,7 @@ NEEDLESS_STYLE = re.compile(
 )
 NO_ROTATION = re.compile(r"rotate\(-?0 [^)]*\)")
 BLANKS_AROUND_COMMAND = re.compile(r" ?([A-Za-z]) ?")  # of a path, as in `M 0 1 L 2 3 z`
+TOOLTIP_OR_LINE_BREAK = re.compile(r"(<title>[^<]*</title>)|\s*\n\s*")
 FONT = re.compile(r"font: (?:(\w+) )?([\d.]+)px [^;]*")
 
 
@@ -91,7 +92,7 @@ def _serialize_panel(part: ElementTree.Element, box: Box) -> str:
     for element in part.iter():
         _shorten(element)
     text = ElementTree.tostring(part, encoding="unicode")
-    text = re.sub(r"\s*\n\s*", " ", text)
+    text = TOOLTIP_OR_LINE_BREAK.sub(lambda found: found[1] or " ", text)
     sides = " ".join(f"{side:.1f}" for side in box)
     return f'<svg viewBox="{sides}" role="img">{text}</svg>'
 

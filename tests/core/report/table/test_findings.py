@@ -121,7 +121,7 @@ def test_that_check_finds_planted_lies(tmp_path):
         "all but Raft": "Bully and Ring",
         "but Raft": "four",
         "had split": "sometimes had split",
-        "Leader isolated for 1 s": "Leader crashes",
+        "Leader isolated for 1 s": "Leader crash",
         "200 ms": "100 ms",
     }
     for truth, lie in lies.items():
@@ -150,7 +150,7 @@ def test_split_brain_without_a_fault_is_not_hidden_by_a_partition(tmp_path):
 
 def test_a_stale_leader_does_not_stand_in_for_split_brain(tmp_path):
     said = say(tmp_path, trials(["bully", "raft"], **SPLIT), trials("raft", **CRASH, violations=1))
-    assert said["Uniqueness"].endswith("\nLeader crashes: Raft had split brain.")
+    assert said["Uniqueness"].endswith("\nLeader crash: Raft had split brain.")
 
 
 def test_uniqueness_counts_the_patterns_that_it_does_not_name(tmp_path):
@@ -179,7 +179,7 @@ def test_without_a_first_election_the_messages_are_those_of_a_fault(tmp_path):
 
 def test_fault_tolerance_names_its_size_if_several_ran(tmp_path):
     said = say(tmp_path, trials(**CRASH, n=4), trials(**CRASH, n=8))
-    assert said["Fault tolerance"] == "Leader crashes: 200 ms (Bully) of downtime among 8 nodes."
+    assert said["Fault tolerance"] == "Leader crash: 200 ms (Bully) of downtime among 8 nodes."
 
 
 def test_fault_tolerance_skips_a_fault_that_cost_no_leader(tmp_path):

@@ -135,7 +135,7 @@ def test_a_median_hides_no_trial_without_a_leader(tmp_path):
 
 def test_a_failure_at_another_size_is_a_pattern(tmp_path):
     run = run_of(tmp_path / "r", trials(**CRASH), trials(n=4, **CRASH | LEADERLESS))
-    assert list_pattern_grids(make_overview(run.textbook))[0].title == "Leader crashes, 4 nodes"
+    assert list_pattern_grids(make_overview(run.textbook))[0].title == "Leader crash, 4 nodes"
     assert read_pattern(run, "Bully")["downtime"] == Entry("no leader in 1 of 1", Tone.FAILURE)
 
 
@@ -159,8 +159,8 @@ def test_a_crash_that_the_horizon_prevented_has_no_downtime(tmp_path):
     run = run_of(tmp_path / "r", trials("raft", **CRASH | FAILED, faults_planned=1, faults_fired=0))
     assert run.trials["downtime_s"].isna().all()
     said = dict(list_findings(run.textbook))
-    assert said["Fault tolerance"] == "Leader crashes: not tested."
-    assert said["Termination"] == "Leader crashes: Raft did not finish before the horizon."
+    assert said["Fault tolerance"] == "Leader crash: not tested."
+    assert said["Termination"] == "Leader crash: Raft did not finish before the horizon."
 
 
 def test_an_algorithm_that_the_older_run_lacks_is_named(tmp_path):
@@ -201,7 +201,10 @@ def test_a_lost_majority_is_the_cost_of_a_quorum_and_no_failure_to_terminate(tmp
     book = api.run(profile=str(profile), out=tmp_path / "run").textbook
     lost = make_pattern_chart(book).patterns[-1]
     assert [lost.get(Property.TERMINATION, it).text for it in ("bully", "raft")] == ["–", "2 of 2"]
-    assert dict(list_findings(book))["Termination"] == "Three of five crash: Raft waits for a majority."
+    assert (
+        dict(list_findings(book))["Termination"]
+        == "Leader and followers 1 and 2 crash, no majority alive: Raft waits for a majority."
+    )
 
 
 @pytest.mark.parametrize(("no_quorum", "is_red"), [(True, False), (False, True), ([True, False], True)])

@@ -62,7 +62,7 @@ def test_a_leader_that_keeps_its_quorum_is_not_called_stale(tmp_path):
 @pytest.mark.parametrize(
     ("others", "sentence"),
     [
-        ([CRASH], "Leader crashes: 200 ms (Ring) of downtime."),
+        ([CRASH], "Leader crash: 200 ms (Ring) of downtime."),
         ([], "Crash, 10% loss: Ring had no leader."),
     ],
 )
@@ -75,25 +75,25 @@ def test_those_that_did_not_replace_a_leader_are_named_apart(tmp_path):
     failing = [*trials("ring", **CRASH), *trials("ring", 2, **CRASH | LEADERLESS)]
     said = say(tmp_path, trials("bully", 3, **CRASH), trials("raft", 3, **CRASH | served(0.4)), failing)
     assert said["Fault tolerance"] == (
-        "Leader crashes: 200 ms (Bully) to 400 ms (Raft) of downtime; Ring sometimes had no leader."
+        "Leader crash: 200 ms (Bully) to 400 ms (Raft) of downtime; Ring sometimes had no leader."
     )
-    assert said["Termination"] == "Leader crashes: Ring sometimes did not finish before the horizon."
+    assert said["Termination"] == "Leader crash: Ring sometimes did not finish before the horizon."
     assert "| no leader in 2 of 3 |" in read_markdown(tmp_path)
 
 
 def test_a_crash_that_the_horizon_prevented_is_no_failed_replacement(tmp_path):
     stopped = CRASH | LEADERLESS | {"stop": "horizon", "faults_fired": 0, "fault_log": ""}
     said = say(tmp_path, trials("raft", **stopped))
-    assert said["Fault tolerance"] == "Leader crashes: not tested."
+    assert said["Fault tolerance"] == "Leader crash: not tested."
 
 
 def test_without_a_majority_the_sentences_say_so(tmp_path):
     crash = CRASH | {"n": 2, "fault_log": "leader-crash: crash 1 (leader) after 0s"}
     said = say(tmp_path, trials("ring", **crash), trials("raft", **crash | LEADERLESS, no_quorum=True))
     assert said["Fault tolerance"] == (
-        "Leader crashes, no majority alive: 200 ms (Ring) of downtime; Raft waits for a majority."
+        "Leader crash, no majority alive: 200 ms (Ring) of downtime; Raft waits for a majority."
     )
-    assert said["Termination"] == "Leader crashes, no majority alive: Raft waits for a majority."
+    assert said["Termination"] == "Leader crash, no majority alive: Raft waits for a majority."
 
 
 def test_counts_under_loss_are_given_for_each_algorithm_and_called_simulated(tmp_path):
@@ -111,5 +111,5 @@ def test_counts_under_loss_are_given_for_each_algorithm_and_called_simulated(tmp
 
 def test_an_older_run_has_the_failover_time(tmp_path):
     said = say(tmp_path, trials("bully", 2, fault="leader-crash", failover_s=0.1))
-    assert said["Fault tolerance"] == "Leader crashes: 100 ms (Bully) of failover."
+    assert said["Fault tolerance"] == "Leader crash: 100 ms (Bully) of failover."
     assert "| Leader crash, all nodes notice: failover |" in read_markdown(tmp_path)
