@@ -101,7 +101,7 @@ def test_of_many_services_the_page_says_how_many_fail_and_shows_these_first(tmp_
     results = results_of(tmp_path / "r", *good, *bad)
     (matrix,) = list_matrices(results.systems)
     assert matrix.never.startswith("5 of 8")
-    assert matrix.never.endswith("5 after a pause and 1 after a backend crash.")
+    assert matrix.never.endswith("5 under “leader paused” and 1 under “backend crash”.")
     ((_, rows),) = matrix.groups
     assert [name for name, _ in rows] == [*"hdefg", *"abc"]
     page = build_report(results).read_text()

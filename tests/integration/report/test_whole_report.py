@@ -466,7 +466,7 @@ def test_a_run_with_faults_says_more(tmp_path: Path, monkeypatch: pytest.MonkeyP
     text = build_report(results.folder).read_text()
     assert all(f'id="{word}"' in text for word in ("messages_by_n", "everything"))
     assert '<figure id="failure_patterns"' in text
-    assert "<dt>pause</dt>" in text
+    assert "<dt><code>-f pause</code></dt>" in text
     assert not addresses(text)
 
 
