@@ -105,7 +105,8 @@ def format_svg(figure: Figure, letters: bool = False) -> str:
     # Readers may lack the font; Verdana is as wide
     svg = text.getvalue().replace("'DejaVu Sans'", "'DejaVu Sans', Verdana, sans-serif")
     svg = escape_controls(svg)  # those of tooltips, ids and tick labels
-    mark = r'<a xlink:href="([^"]*)" target="_blank">(.*?)</a>'
+    # A text with double quotes stands in single ones
+    mark = r"""<a xlink:href=(["'])(.*?)\1 target="_blank">(.*?)</a>"""
     # The rim of a patch would cover its neighbours
-    titled = r'<g class="mark" pointer-events="fill"><title>\1</title>\2</g>'
+    titled = r'<g class="mark" pointer-events="fill"><title>\2</title>\3</g>'
     return re.sub(mark, titled, svg, flags=re.DOTALL)
