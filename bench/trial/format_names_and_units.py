@@ -32,6 +32,7 @@ PATTERN_NAMES = {
     r"cascade:(\d+)": r"\1 cascading crashes",
     r"crash-recover:after=[\w.]+": "crash and recovery",
     r"delay:(\d+)ms\+leader-crash": r"crash at \1 ms delay",
+    r"leader-crash\+delay:(\d+)ms": r"crash at \1 ms delay",
     r"rolling-update:every=([\d.]+)(\w+)": r"rolling update every \1 \2",
 }
 SYSTEM_FAULT_NAMES = {  # by the fault without its duration
