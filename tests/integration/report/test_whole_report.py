@@ -239,7 +239,7 @@ def test_an_error_of_ours_is_told_from_a_result(tmp_path: Path) -> None:
     rows.append(noticed(4, fault=PAUSE, violations=2))
     results = read(tmp_path / "s", rows)
     told = describe_violations(results)
-    assert re.fullmatch("1 trial violated .* in this suite: Bully under pause:leader.*", told)
+    assert re.fullmatch("1 trial violated .* in this suite: Bully under “leader paused.*", told)
     assert f'<p class="alarm">{told}.</p>' in build_report(results.folder).read_text()
 
 
@@ -466,7 +466,7 @@ def test_a_run_with_faults_says_more(tmp_path: Path, monkeypatch: pytest.MonkeyP
     text = build_report(results.folder).read_text()
     assert all(f'id="{word}"' in text for word in ("messages_by_n", "everything"))
     assert '<figure id="failure_patterns"' in text
-    assert "<dt>pause</dt>" in text
+    assert "<dt><code>-f pause</code></dt>" in text
     assert not addresses(text)
 
 
