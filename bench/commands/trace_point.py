@@ -19,6 +19,7 @@ from bench.report.data.points import (
 )
 from bench.run_options import name_flag
 from bench.runs.engine_registry import get_engine
+from bench.runs.option_keys import normalize_option
 from bench.runs.options.settings import print_notes
 from bench.runs.options.stored_settings import list_untrusted
 from bench.runs.parse_options import parse_assignments, parse_names, split_words
@@ -179,6 +180,8 @@ def _is_same(name: str, typed: str, stored: str) -> bool:
     """Return whether a typed value is a stored one, in any spelling."""
     if normalize_value(typed) == normalize_value(stored):
         return True
+    if normalize_option(name, typed) == normalize_option(name, stored):
+        return True
     if name == "algorithms":
         # Further names only say which of the user's code may be loaded
         first, *_ = split_words(typed) or [""]
@@ -201,6 +204,5 @@ def _abbreviates(name: str, typed: str, stored: str) -> bool:
         case "initiators":
             return typed == "one" and stored in (SPREAD, "random:1")
         case "faults":
-            is_alias = read_fault(typed).is_leader_crash and read_fault(stored).is_leader_crash
-            return is_alias or stored.startswith((f"{typed},", f"{typed}:", f"{typed}+"))
+            return stored.startswith((f"{typed},", f"{typed}:", f"{typed}+"))
     return False

@@ -13,6 +13,7 @@ from bench.engines.base.interface import Job, Planned, Session
 from bench.errors import ElectionBenchError
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.storage.manifest import ClockPair
+from bench.trial.faults.spec import read_fault
 from bench.trial.row import Row, Trial
 
 CHECKED_NODES = 5  # so few that they seldom wait for a core
@@ -37,7 +38,7 @@ def choose_trials(schedule: Schedule, rows: Iterable[Row]) -> dict[int, float]:
     chosen = dict[tuple[str, str], tuple[int, float]]()
     for row in sorted(rows, key=lambda it: it.trial):
         is_wanted = schedule.grid_of(row.trial).check_clock
-        is_plain = row.n == CHECKED_NODES and row.fault in CHECKED_FAULTS
+        is_plain = row.n == CHECKED_NODES and read_fault(row.fault).key in CHECKED_FAULTS
         if is_wanted and is_plain and (time := read_time(row)):
             chosen.setdefault((row.algorithm, row.fault), (row.trial, time))
     return dict(list(chosen.values())[:MAX_CHECKED_TRIALS])

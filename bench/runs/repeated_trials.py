@@ -6,7 +6,8 @@ real runs still have other times. A simulation is the same trial whichever run c
 
 import warnings
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
+from functools import cache, partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -16,11 +17,13 @@ from bench._support.plural import pluralize
 from bench.engines.base.interface import Settings
 from bench.errors import ElectionBenchWarning
 from bench.runs.engine_registry import get_engine
+from bench.runs.option_keys import find_same_algorithms, name_parameters, normalize_option
 from bench.runs.past.corrected_cells import CellTrial, find_outdated, read_cell_row
 from bench.runs.past.stored_trials import TrialReader
 from bench.runs.row_conditions import format_condition, name_initiator
 from bench.runs.storage.manifest import Manifest
 from bench.trial.corrections import CORRECTIONS
+from bench.trial.fault_log import read_fault_log
 from bench.trial.ids_initiators_seed import NAMED_INITIATORS
 from bench.trial.row import GRID_COLUMNS, OPTION_COLUMNS, Row, SystemTrial, Trial, list_cells
 
@@ -40,15 +43,42 @@ class Part(NamedTuple):
     rows: list[Trial | SystemTrial]
 
 
+_normalize = cache(normalize_option)  # each row asks
+
+
 def is_simulated(row: Row) -> bool:
     return get_engine(row.engine).repeatable
 
 
-def trial_key(row: Row) -> Hashable:
+def trial_key(row: Row, respelled: Mapping[str, Hashable]) -> Hashable:
     """Return a key that is equal for the same trial in different runs."""
     ignored = RUN_SPECIFIC_COLUMNS if is_simulated(row) else {"trial"}
-    values = (cell for name, cell in list_cells(row).items() if name not in ignored)
+    cells = {**list_cells(row), **respelled}
+    values = (cell for name, cell in cells.items() if name not in ignored)
     return tuple(round(it, DECIMALS) if type(it) is float else it for it in values)
+
+
+def make_respeller(
+    manifest: Manifest, algorithms: Mapping[str, str]
+) -> Callable[[Row], dict[str, Hashable]]:
+    """Return a function that gives the keys of those cells of a row that hold typed text."""
+    normalize = cache(partial(normalize_option, files=manifest.measurements))
+    name = cache(partial(name_parameters, of_users=manifest.defaults))
+
+    def respell(row: Row) -> dict[str, Hashable]:
+        return {
+            "algorithm": algorithms.get(row.algorithm, row.algorithm),
+            "parameters": name(row.algorithm, row.parameters),
+            "topology": normalize("topology", row.topology),
+            "link_delay": normalize("latency", getattr(row, "link_delay", "")),
+            "fault": normalize("faults", row.fault),
+            "fault_log": tuple(it._replace(fault="") for it in read_fault_log(row.fault_log)),
+            # `crash-recover` counts its restart, and `crash:leader,for=TIME` does not
+            "faults_planned": None,
+            "faults_fired": None,
+        }
+
+    return respell
 
 
 def list_keys(parts: Sequence[Part]) -> dict[Path, list[Hashable]]:
@@ -59,7 +89,9 @@ def list_keys(parts: Sequence[Part]) -> dict[Path, list[Hashable]]:
     """
     distinct = dict[CellTrial, CellTrial]()  # so that equal ones share their memory
     found = defaultdict[Path, list[tuple[Hashable, CellTrial]]](list)
+    algorithms = find_same_algorithms([part.manifest for part in parts])
     for part in parts:
+        respell = make_respeller(part.manifest, algorithms)
         reader = TrialReader(part.manifest, *(it.manifest for it in parts))
         schedule = reader.schedule
         for row in part.rows:
@@ -68,7 +100,7 @@ def list_keys(parts: Sequence[Part]) -> dict[Path, list[Hashable]]:
             conditions = list_conditions(row, grid) if is_simulated(row) else ()
             trial = read_cell_row(reader, row)
             trial = distinct.setdefault(trial, trial)
-            found[part.folder].append(((trial_key(row), conditions), trial))
+            found[part.folder].append(((trial_key(row, respell(row)), conditions), trial))
 
     outdated = [find_outdated(it, distinct) for it in CORRECTIONS if not it.columns]
     sides = {trial: tuple(trial in some for some in outdated) for trial in distinct}
@@ -79,9 +111,9 @@ def list_conditions(row: Row, grid: Settings) -> tuple[str, ...]:
     """Return the conditions that set the cell of a trial apart, but need not change its row."""
     names = [name for name in OPTION_COLUMNS if name not in RESOLVED_OPTIONS]
     initiator = name_initiator(grid.initiators, grid.ids, row.topology, row.faults_planned)
-    if grid.initiators in NAMED_INITIATORS:
-        initiator = grid.initiators  # a random node is sometimes the lowest
-    return initiator, *(format_condition(grid, name) for name in names)
+    if (policy := _normalize("initiators", grid.initiators)) in NAMED_INITIATORS:
+        initiator = policy  # a random node is sometimes the lowest
+    return initiator, *(_normalize(name, format_condition(grid, name)) for name in names)
 
 
 def drop_repeated(parts: Sequence[Part]) -> list[Part]:

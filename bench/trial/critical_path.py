@@ -292,7 +292,7 @@ class PathWalker:
         if origin is None:
             raise MissingCauseError("this older log does not say which step set a timer")
         self.add_wait(index)
-        name = f"timer {event.text}" if event.text.isdecimal() else f"{event.text} timer"
+        name = name_timer(event)
         # Timers that ran before the winner could win are no cause: it had to wait anyway
         if self.repair is not None and origin.time < self.events[self.repair].time:
             self.add(PartKind.TIMER, name, self.events[self.repair].time, index)
@@ -310,6 +310,11 @@ class PathWalker:
         name = "until the next heartbeat" if is_heartbeat else "failure detector"
         self.add(PartKind.DETECTION, name, since, index)
         return fault
+
+
+def name_timer(event: Event) -> str:
+    """Return the name of the part that ends when a timer fires."""
+    return f"timer {event.text}" if event.text.isdecimal() else f"{event.text} timer"
 
 
 def _is_crash_point(event: Event) -> bool:

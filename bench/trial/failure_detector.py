@@ -25,6 +25,7 @@ it does not watch itself, and no algorithm is blamed for that. `direct` has no s
 
 import math
 import re
+from contextlib import suppress
 from enum import StrEnum
 from functools import cache
 from typing import Any, NamedTuple
@@ -32,7 +33,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from algorithms.model import Id, Message, Position
-from bench.trial.network.latency import seconds
+from bench.trial.network.latency import format_duration, seconds
 
 PROBE_ALL = "probe=all"
 DIRECT = "direct"  # short for `direct=on`
@@ -159,6 +160,26 @@ def parse_old_detector(text: str, delta: float) -> HeartbeatTiming | None:
     if timing is None or _read_time(_split_parameters(text.partition(":")[2]), "timeout"):
         return timing
     return msgspec.structs.replace(timing, timeout=timing.timeout - timing.period / 2)
+
+
+def normalize_detector(text: str, delta: float | None = None) -> str:
+    """Return one text for all spellings of a detector; one that is damaged stays as it is.
+
+    Given `delta` (s), the text has both times, also if they follow from that.
+    """
+    name, _, rest = text.partition(":")
+    with suppress(ValueError):
+        given = _split_parameters(rest)
+        times = {key: _read_time(given, key) for key in ("period", "timeout")}
+        if delta and name == Detector.HEARTBEAT:
+            times = msgspec.structs.asdict(choose_times(times["period"], times["timeout"], delta))
+        words = [f"{key}={format_duration(time)}" for key, time in times.items() if time]
+        if _is_direct(given):
+            words.append(DIRECT)
+        if given.get("probe") == "all":
+            words.append(PROBE_ALL)
+        return f"{name}:{','.join(sorted(words))}".removesuffix(":")
+    return text
 
 
 def _is_direct(given: dict[str, str]) -> bool:

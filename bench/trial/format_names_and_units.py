@@ -5,6 +5,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
 from algorithms import ALGORITHMS
+from bench.trial.faults.spec import read_fault
 from bench.trial.faults.wording import NOUNS, describe_fault
 from bench.trial.labels import unique_labels
 from bench.trial.network.latency import seconds
@@ -114,7 +115,7 @@ def pattern_name(fault: str) -> str:
     for pattern, words in PATTERN_NAMES.items():
         if found := re.fullmatch(pattern, fault):
             return found.expand(words)
-    if found := re.fullmatch(r"(leader-crash\+)?loss:(\d*\.?\d+)", fault):
+    if found := re.fullmatch(r"(leader-crash\+)?loss:(\d*\.?\d+)", read_fault(fault).key):
         return f"{'crash' if found[1] else 'first election'}, {100 * float(found[2]):g}% loss"
     return fault_label(fault)
 

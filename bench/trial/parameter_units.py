@@ -10,7 +10,7 @@ from contextlib import suppress
 from math import inf
 
 from algorithms.model import Parameter
-from bench.trial.network.latency import seconds
+from bench.trial.network.latency import format_duration, seconds
 
 Declared = Mapping[str, Parameter]
 # The words of a switch for Python's truth values, and those of some real systems
@@ -46,10 +46,11 @@ def join_parameters(texts: Mapping[str, str]) -> str:
 def normalize_value(text: str) -> str:
     """Return one text for all spellings of a number or a duration, such as `0.2s` and `200ms`."""
     with suppress(ValueError):
+        return str(int(text))  # all digits count, as of a seed
+    with suppress(ValueError):
         return f"{float(text):.12g}"
     with suppress(ValueError):
-        duration = seconds(text)
-        return f"{duration:.12g}s" if duration >= 1 else f"{duration * 1e3:.12g}ms"
+        return format_duration(seconds(text))
     return text
 
 

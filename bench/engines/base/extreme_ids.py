@@ -10,6 +10,7 @@ from algorithms.model import Arrangement, Id, Node, ascending
 from bench.engines.base.interface import Settings
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import parse_joined
+from bench.trial.faults.spelling import expand_names
 from bench.trial.ids_initiators_seed import EXTREMES, SPREAD, choose_initiators, declared_extreme
 from bench.trial.network.graph_families import RANDOM_FAMILIES
 from bench.trial.properties import Uniform, parse_properties
@@ -39,7 +40,8 @@ def check_extreme(grid: Settings) -> None:
 
 def _list_failures(fault: str) -> list[str]:
     """List the names of the faults that do more than delay messages."""
-    return [part.name for part in parse_joined(fault) if part.name not in ("none", "delay")]
+    parts = expand_names(parse_joined(fault))
+    return [part.name for part in parts if part.name not in ("none", "delay")]
 
 
 def proven_extreme(

@@ -56,6 +56,7 @@ from bench.report.compare.omissions import (
 )
 from bench.report.compare.paired_cells import align_runs, explain_no_common_cell, pair_algorithms
 from bench.report.compare.path_changes import explain_times
+from bench.report.compare.renames import find_renames
 from bench.report.compare.samples import (
     compare_measures,
     count_needed_trials,
@@ -117,8 +118,9 @@ def compare_results(before: Results, after: Results) -> Comparison:
     notes += sampled.notes
     caveats = sampled.caveats
 
-    changes = name_changed_types(withhold_praise(changes, before, after), before, after)
-    changes = explain_times(changes, before, after)
+    renames = find_renames(before, after)
+    changes = name_changed_types(withhold_praise(changes, before, after), before, after, renames)
+    changes = explain_times(changes, before, after, renames)
     other_parameters = describe_other_parameters(cells_before, cells_after)
     gaps += describe_left_out(before, after, other_parameters)
     if missing := len(cells_before - shared):

@@ -9,7 +9,8 @@ import pandas as pd
 
 from bench.report.compare.comparison import ComparedValue, Difference
 from bench.report.compare.evidence import Evidence, key_trials, weigh_evidence
-from bench.report.compare.paired_trials import pair_kinds, pair_trials
+from bench.report.compare.paired_trials import pair_trials
+from bench.report.compare.renames import find_renames
 from bench.report.compare.significance import sign_trend
 from bench.report.data.grouping import CELL_COLUMNS, CellKey
 from bench.report.data.results import Results
@@ -96,14 +97,20 @@ def _count_messages(before: Results, after: Results, pairs: pd.DataFrame) -> pd.
     lacks |= pairs["trial_b"].isin(find_lacking_kinds(after))
     needs_totals = lacks.groupby([pairs[it] for it in CELL_COLUMNS]).transform("any")
 
-    sides = []
+    renames = find_renames(before, after)
+    sent = []
     for trial, run in runs.items():
         partners = pairs[["pair", "algorithm", trial]].rename(columns={trial: "trial"})
         totals = run.trials[["trial"]].assign(kind=TOTAL, count=run.trials["messages"])
         by_kind = _select_election(run).merge(partners[~needs_totals], on="trial")
-        sides.append(pd.concat([by_kind, totals.merge(partners[needs_totals], on="trial")]))
-    renamed = pair_kinds(*(side.reset_index(drop=True) for side in sides))
-    sent = [side.groupby(["pair", "kind"], sort=False)["count"].sum() for side in renamed]
+        side = pd.concat(
+            [by_kind, totals.merge(partners[needs_totals], on="trial")], ignore_index=True
+        )
+        for algorithm, names in renames.items():
+            side["kind"] = side["kind"].mask(
+                side["algorithm"] == algorithm, side["kind"].replace(names)
+            )
+        sent.append(side.groupby(["pair", "kind"], sort=False)["count"].sum())
     both = pd.concat(sent, axis=1, keys=["old", "new"])
     counts = both.fillna(0).reset_index()
     counts["growth"] = counts["new"] - counts["old"]

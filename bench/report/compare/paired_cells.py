@@ -19,22 +19,21 @@ from bench.report.compare.changed_rules import (
     restate_link_delay,
 )
 from bench.report.compare.old_defaults import advise_old_defaults
-from bench.report.data.condition_columns import CONDITIONS, DEFAULTS
+from bench.report.data.condition_columns import CONDITIONS, DEFAULTS, name_initiators
 from bench.report.data.condition_keys import LOOSE_CONDITIONS, key_across_runs
 from bench.report.data.conditions import NamedConditions, describe_across_runs, name_keys
 from bench.report.data.grouping import (
     CellKey,
     find_cells,
     group_trials,
-    map_faults,
-    name_comparable_parameters,
 )
 from bench.report.data.results import Results
+from bench.report.data.spellings import adopt_spellings, name_comparable_parameters
 from bench.run_options import CONDITION_OPTIONS, name_flag
+from bench.runs.option_keys import Defaults
 from bench.runs.storage.rerun_commands import format_resume
 from bench.trial.execution_record import StopReason
 from bench.trial.failure_detector import Detector
-from bench.trial.faults.spec import read_fault
 from bench.trial.labels import pair
 
 ADVICE = "repeat one with the options of the other, or give both to report to see them side by side"
@@ -115,20 +114,44 @@ def align_runs(run: Results, other: Results, aliases: dict[str, str]) -> tuple[R
 
 
 def _restate_runs(run: Results, other: Results, aliases: dict[str, str]) -> tuple[Results, Results]:
-    """Return both runs with one spelling for each algorithm, fault, link delay and detector."""
+    """Return both runs with one spelling for each algorithm, fault and option."""
     _check_has_trials(run)
     _check_has_trials(other)
     run, other = restate_link_delay(run, other), restate_link_delay(other, run)
-    own = set(other.trials["fault_spec"].unique())
-    # A spelling that both runs have is paired already
-    missed = [text for text in run.trials["fault_spec"].unique() if text not in own]
-    spellings = {read_fault(text).key: text for text in missed}
-    respelled = other.trials.assign(
-        algorithm=other.trials["algorithm"].replace(aliases),
-        fault_spec=map_faults(other.trials, lambda fault: spellings.get(fault.key, fault.text)),
-    )
-    other = replace(other, trials=respelled)
+    trials = other.trials.assign(algorithm=other.trials["algorithm"].replace(aliases))
+    defaults = _list_shared_defaults(run, other, aliases)
+    adopt_spellings(trials, run.trials, (other.metadata, run.metadata), defaults)
+    name_initiators(trials)
+    _adopt_unused_detectors(trials, run.trials)
+    other = replace(other, trials=trials)
     return restate_detector(run, other), restate_detector(other, run)
+
+
+def _list_shared_defaults(run: Results, other: Results, aliases: dict[str, str]) -> Defaults:
+    """Return the defaults of users' parameters that no edit has changed between two runs."""
+    shared = {}
+    for name, alias in aliases.items():
+        if defaults := run.metadata.defaults.get(alias):
+            shared[alias] = dict(defaults.items() & other.metadata.defaults.get(name, {}).items())
+    return shared
+
+
+def _adopt_unused_detectors(trials: pd.DataFrame, model: pd.DataFrame) -> None:
+    """Give an algorithm with its own heartbeats the detector of another run, since it runs none.
+
+    That is left alone in a cell for which either run has several.
+    """
+    cell = ["algorithm", "n", "fault_spec"]
+    columns = ["option_detector", "detector", "routing"]
+    sides = []
+    for side in (trials, model):
+        own = side.loc[side["max_timeout_s"].notna(), [*cell, *columns]]
+        distinct = own.drop_duplicates([*cell, "option_detector"])
+        sides.append(distinct.drop_duplicates(cell, keep=False))
+    shared = sides[0][cell].merge(sides[1]).set_index(cell)
+    adopted = trials[cell].join(shared, on=cell)
+    for column in columns:
+        trials[column] = trials[column].mask(adopted[column].notna(), adopted[column])
 
 
 def _check_has_trials(run: Results) -> None:

@@ -1,8 +1,6 @@
 """Pair the trials of two runs that must send exactly the same messages."""
 
 from functools import lru_cache
-from itertools import product
-from typing import Any
 
 import pandas as pd
 
@@ -10,10 +8,9 @@ from algorithms import ALGORITHMS
 from bench.report.data.arranged_elections import ArrangedElection, arrange, list_elections
 from bench.report.data.grouping import CELL_COLUMNS, Variant
 from bench.report.data.results import Results
+from bench.runs.option_keys import normalize_option
 from bench.trial.parameter_units import split_parameters
 from bench.trial.scenario import find_variant
-
-Counts = dict[str, dict[Any, int]]  # of messages, by type and pair of trials
 
 
 @lru_cache(maxsize=100_000)
@@ -118,50 +115,13 @@ def pair_trials(before: Results, after: Results) -> pd.DataFrame:
 
 def _same_simulation(before: Results, after: Results) -> bool:
     """Return whether a seed gives the same simulation in both runs."""
-    old = before.metadata.settings
-    new = after.metadata.settings
-    keys = ("latency", "delta", "initiators", "costs")
-    return all(getattr(old, key, None) == getattr(new, key, None) for key in keys)
-
-
-# -- message types -------------------------------------------------------------------------------
-
-
-def pair_kinds(old: pd.DataFrame, new: pd.DataFrame) -> tuple[pd.DataFrame, pd.DataFrame]:
-    """Give a renamed message type one name in the counts of both runs.
-
-    The columns are `algorithm`, `pair`, `kind` and `count`.
-    """
-    sides = old.copy(), new.copy()
-    for algorithm in old["algorithm"].unique():
-        before, after = (_list_counts(side[side["algorithm"] == algorithm]) for side in sides)
-        names = _match_kinds(before, after)
-        for side in sides:
-            is_own = side["algorithm"] == algorithm
-            side.loc[is_own, "kind"] = side.loc[is_own, "kind"].replace(names)
-    return sides
-
-
-def _list_counts(kinds: pd.DataFrame) -> Counts:
-    by_kind = kinds.set_index("pair").groupby("kind", sort=False)["count"]
-    return {str(kind): counts.to_dict() for kind, counts in by_kind}
-
-
-def _match_kinds(before: Counts, after: Counts) -> dict[str, str]:
-    """Return the name under which to compare each message type that only one run has."""
-    gone = [kind for kind in before if kind not in after]
-    added = [kind for kind in after if kind not in before]
-    names = {}
-    # Equal counts in every trial identify a type
-    for old, new in product(gone, added):
-        if old in gone and new in added and before[old] == after[new]:
-            names[old] = new
-            gone.remove(old)
-            added.remove(new)
-    # So does its place among the declared types
-    if len(gone) == len(added):
-        return names | dict(zip(gone, added, strict=True))
-    # Otherwise nothing says which became which, and their sum is compared
-    if gone and added:
-        names |= dict.fromkeys(gone + added, " + ".join(added))
-    return names
+    for option in ("latency", "delta", "initiators", "costs"):
+        texts = [getattr(run.metadata.settings, option, "") for run in (before, after)]
+        old, new = (
+            normalize_option(option, text, run.metadata.measurements)
+            for text, run in zip(texts, (before, after), strict=True)
+        )
+        # A file that has changed under its name gets a note instead
+        if old != new and len(set(texts)) > 1:
+            return False
+    return True

@@ -19,6 +19,7 @@ from bench.report.compare.comparison import (
     Difference,
 )
 from bench.report.compare.exact_counts import find_lacking_kinds
+from bench.report.compare.renames import Renames
 from bench.report.data.grouping import CellKey, Values, mark_faults, mark_virtual
 from bench.report.data.measures import DOWNTIME, MESSAGES
 from bench.report.data.results import Results
@@ -198,7 +199,7 @@ def _read_quality(run: Results, cell: CellKey) -> Quality:
 
 
 def name_changed_types(
-    changes: list[ComparedValue], before: Results, after: Results
+    changes: list[ComparedValue], before: Results, after: Results, renames: Renames
 ) -> list[ComparedValue]:
     """Return the changes, with the message type that has changed most in each total."""
     signs = {Difference.WORSE: 1, Difference.BETTER: -1}
@@ -208,18 +209,19 @@ def name_changed_types(
     for change in changes:
         is_total = change.what == MESSAGES.column and (change.cell, change.verdict) not in typed
         if change.verdict in signs and (is_total or change.what in BYTES):
-            old, new = (_sum_by_type(run, change) for run in (before, after))
+            names = renames.get(change.cell.algorithm, {})
+            old, new = (_sum_by_type(run, change, names) for run in (before, after))
             growth = signs[change.verdict] * new.sub(old, fill_value=0)
             change = replace(change, kind=str(growth.idxmax()) if (growth > 0).any() else None)
         named.append(change)
     return named
 
 
-def _sum_by_type(run: Results, change: ComparedValue) -> "pd.Series[float]":
+def _sum_by_type(run: Results, change: ComparedValue, names: dict[str, str]) -> "pd.Series[float]":
     """Return the count or the payload of each message type in a mean trial of a change's cell."""
     trials = run.trials.iloc[run.cell_rows[change.cell]]
     numbers = trials.loc[trials["finished"], "trial"]
     kinds = _add_payload(run.kinds[run.kinds["trial"].isin(numbers)])
     own = kinds[kinds["is_periodic"] == (change.what in RATES)]
     column = "payload" if change.what in BYTES else "count"
-    return own.groupby("kind")[column].sum() / len(numbers)
+    return own.groupby(own["kind"].replace(names))[column].sum() / len(numbers)

@@ -41,18 +41,24 @@ USUAL_CONDITIONS["engine"] = ("processes", "systems")
 
 def add_conditions(trials: pd.DataFrame, manifest: Manifest) -> None:
     """Add the columns `initiated_by` and `REFINEMENTS`."""
-    initiators = trials["option_initiators"]
-    is_alone = (trials["starts"] == "one") | (initiators == SPREAD)
-    trials["initiated_by"] = initiators.mask(is_alone & ~initiators.isin(NAMED_INITIATORS), "one")
-    columns = ["option_initiators", "option_ids", "topology", "faults_planned"]
-    names = map(name_initiator, *(trials[column].tolist() for column in columns))
-    trials["initiator"] = pd.Series(names, trials.index, dtype="str")
-
+    name_initiators(trials)
     grids, places = locate_grids(trials, manifest)
     # On the default graph, heartbeats take its paths only if `--topology` names it
     is_routed = has_heartbeats(trials) & np.array([grid.routed for grid in grids])[places]
     is_routed &= (trials["topology"] == DEFAULTS.topology) & (trials["overlay"] == "")
     trials["routing"] = is_routed.map({True: "over the graph", False: ""})
+
+
+def name_initiators(trials: pd.DataFrame) -> None:
+    """Derive the columns `initiated_by` and `initiator` from the options."""
+    initiators = trials["option_initiators"]
+    is_alone = (trials["starts"] == "one") | (initiators == SPREAD)
+    # Several positions stay what they are in a trial in which all but one of them have crashed
+    is_alone &= ~initiators.str.contains(",")
+    trials["initiated_by"] = initiators.mask(is_alone & ~initiators.isin(NAMED_INITIATORS), "one")
+    columns = ["option_initiators", "option_ids", "topology", "faults_planned"]
+    names = map(name_initiator, *(trials[column].tolist() for column in columns))
+    trials["initiator"] = pd.Series(names, trials.index, dtype="str")
 
 
 def read_conditions(trials: pd.DataFrame) -> pd.DataFrame:

@@ -11,9 +11,8 @@ import pandas as pd
 from bench.report.data.condition_columns import USUAL_CONDITIONS, read_conditions
 from bench.report.data.grouping import has_heartbeats, mark_delayed, mark_measured
 from bench.run_options import CONDITION_OPTIONS
-from bench.trial.failure_detector import DIRECT, read_detector_parameters
+from bench.trial.failure_detector import normalize_detector
 from bench.trial.faults.spec import name_cell_fault
-from bench.trial.parameter_units import join_parameters, normalize_parameters
 
 ONE_CELL = ("algorithm", "parameters", "n", "fault_spec")
 # Among which trials a condition must be equal, if not among those of `ONE_CELL`
@@ -54,8 +53,8 @@ def key_across_runs(trials: pd.DataFrame, loose: Iterable[str] = ()) -> "pd.Seri
 
     It has all options except `dead`, and of `LOOSE_CONDITIONS` only the `loose` ones.
     """
-    found = read_conditions(trials)
-    found["detector"] = found["detector"].map(_normalize_detector)
+    detectors = {text: normalize_detector(text) for text in trials["option_detector"].unique()}
+    found = read_conditions(trials.assign(option_detector=trials["option_detector"].map(detectors)))
     strict = found.columns.drop(["dead", "topology", *LOOSE_CONDITIONS])
     options = _clear_usual(found[[*strict, *loose]])
     return make_keys(trials, options.assign(topology=found["topology"]))
@@ -87,12 +86,6 @@ def _clear_usual(conditions: pd.DataFrame) -> pd.DataFrame:
     for name in conditions.columns:
         cleared.loc[conditions[name].isin(USUAL_CONDITIONS[name]), name] = ""
     return cleared
-
-
-def _normalize_detector(parameters: str) -> str:
-    """Return one text for all spellings of a detector's parameters."""
-    given = join_parameters(read_detector_parameters(parameters))
-    return normalize_parameters(given, {}).replace(f"{DIRECT}=on", DIRECT)
 
 
 def make_keys(trials: pd.DataFrame, options: pd.DataFrame) -> "pd.Series[Any]":

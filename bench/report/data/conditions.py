@@ -49,7 +49,7 @@ class Stage(IntEnum):
 class Conditions:
     """A fault and the other conditions under which algorithms are compared."""
 
-    fault: str  # as the command line accepts it
+    fault: str  # as the command line accepts it, and with its usual name
     conditions: tuple[str, ...] = ()  # in words, those that distinguish it from others in the run
     beats: bool = False  # whether heartbeats detect the fault
     # The fault of an older run, if it also has the link delay: see `Past.delayed_faults`
@@ -228,7 +228,7 @@ def name_keys(
 ) -> "tuple[pd.Series[str], NamedConditions]":
     """Return the name of each trial's `ConditionKey`, and the record behind each name."""
     numbers, distinct = pd.factorize(keys.to_numpy())
-    columns = ["initiated_by", "starts", "option_ids", "option_detector", "leader_faults"]
+    columns = ["initiated_by", "starts", "option_ids", "option_detector", "leader_faults", "real"]
     groups = trials[columns].groupby(numbers)
     made = []
     for key, (_, own) in zip(distinct, groups, strict=True):
@@ -248,7 +248,7 @@ def _make_conditions(
     is_plain = read_fault(key.fault).is_none and not key.beats
     if initiators == "all" and is_plain and (own["starts"] == "some").any():
         initiators = "some"
-    return Conditions(
+    typed = Conditions(
         key.fault,
         tuple(words),
         key.beats,
@@ -259,6 +259,8 @@ def _make_conditions(
         detector=own["option_detector"].iloc[0],
         is_shape=key.is_shape,
     )
+    # The name stays as it was typed, because users select trials by it
+    return replace(typed, fault=typed.spec.name_usually(is_real=own["real"].any()))
 
 
 def add_clocks(trials: pd.DataFrame, named: NamedConditions) -> NamedConditions:
@@ -278,8 +280,9 @@ def separate_link_delay(
 ) -> NamedConditions:
     """Take the link delay out of some `faults` of real processes, which keep their names."""
     separated = dict(named)
+    keys = {read_fault(text).key for text in faults}
     for name in trials.loc[mark_measured(trials), "fault"].unique():
         own = named[name]
-        if own.fault in faults:
+        if own.spec.key in keys:
             separated[name] = replace(own, fault=own.spec.undelayed, delayed_fault=own.fault)
     return separated

@@ -6,7 +6,6 @@ may stand for them.
 
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
-from functools import cache
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -24,7 +23,7 @@ from bench.trial.fault_log import LoggedFault, read_fault_log
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import algorithm_label
 from bench.trial.network.topology import names_graph
-from bench.trial.parameter_units import join_parameters, normalize_parameters, split_parameters
+from bench.trial.parameter_units import join_parameters, split_parameters
 from bench.trial.resolve import find_variant, select_variant
 
 Values = np.ndarray[Any, Any]
@@ -219,17 +218,6 @@ def find_link_delay(trials: pd.DataFrame) -> str:
     delays = trials.loc[mark_measured(trials), "link_delay"].unique()
     is_only = len(delays) > 0 and set(delays) <= {delays[0], ""}
     return delays[0] if is_only else ""
-
-
-def name_comparable_parameters(trials: pd.DataFrame) -> list[str]:
-    """Return the parameters of each trial, in a text that is equal for equal values."""
-
-    @cache
-    def normalize(algorithm: str, text: str) -> str:
-        owner = text and (ALGORITHMS.get(algorithm) or services.get_adapter(algorithm))
-        return normalize_parameters(text, owner.parameters if owner else {})
-
-    return list(map(normalize, trials["algorithm"], trials["parameters"]))
 
 
 def name_variants(

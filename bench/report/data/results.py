@@ -116,7 +116,8 @@ class Results:
 
     `trials` has one row per trial and the columns of `Trial`; `fault` also names non-default
     conditions. It also has:
-        fault_spec: the fault alone, as it is stored and as `--faults` accepts it.
+        fault_spec: the fault alone, as it is stored and as `--faults` accepts it. If a run
+            has two spellings of a fault or of an option, all its trials have the same one.
         invalid_reason, invalid, elected, finished, broken: as this module defines them.
         outcome: what happened to the leadership, in the words of `Outcome`; missing if invalid.
         has_quorum: whether a leader cannot commit without a majority.

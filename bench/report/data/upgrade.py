@@ -18,6 +18,7 @@ from bench.report.data.grouping import (
     mark_faults,
     mark_measured,
 )
+from bench.report.data.spellings import unify_spellings
 from bench.runs.past.stored_trials import list_old_settings
 from bench.runs.row_conditions import format_condition
 from bench.runs.storage.manifest import Manifest
@@ -45,6 +46,7 @@ class Past(NamedTuple):
 def upgrade(trials: pd.DataFrame, manifest: Manifest) -> Past:
     """Fill or empty the columns of older trials in place, and add the column `rules`."""
     _fill_options(trials, manifest)
+    unify_spellings(trials, manifest)
     _clear_paused_leaders(trials)
     predated = _list_predated(trials, manifest)
     trials["rules"] = name_rules(trials, predated, manifest)

@@ -332,8 +332,9 @@ def _drop_settings(name: str) -> str:
 
 
 def _crashes_or_pauses(fault: FaultSpec) -> bool:
-    """Return whether a fault begins with a crash or a pause of the leader."""
-    return fault.names[:1] in (("leader-crash",), ("pause",)) and fault.unseats_leader
+    """Return whether a fault begins with a crash or a pause of the leader, on plain links."""
+    is_stop = fault.node_faults[:1] in (("leader-crash",), ("pause",))
+    return is_stop and fault.unseats_leader and not fault.link_faults
 
 
 def _rate_crashes(part: Results) -> pd.DataFrame:

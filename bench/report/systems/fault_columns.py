@@ -9,7 +9,7 @@ MAX_COLUMNS = 6
 FAILOVER_TITLE = "Failover time after a fault of the leader"
 DISTANCE_TITLE = "Failover time after a leader crash, by the delay between servers"
 OTHER_TITLE = "Leaderless time in other cases"
-TABLES = {  # by title, the heading of each fault, in their order
+TABLES = {  # by title, the heading of each `kind` of fault, in their order
     FAILOVER_TITLE: {
         "leader-crash": "crash",
         "pause:leader": "pause",
@@ -26,7 +26,7 @@ TABLES = {  # by title, the heading of each fault, in their order
         "leader-crash+service-crash": "leader and backend crash",
     },
     DISTANCE_TITLE: {
-        f"delay:{delay}ms+leader-crash": f"crash at {delay} ms delay" for delay in (5, 50, 150, 300)
+        f"leader-crash+delay:{delay}ms": f"crash at {delay} ms delay" for delay in (5, 50, 150, 300)
     },
     OTHER_TITLE: {
         "none": "first election",

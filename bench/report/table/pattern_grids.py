@@ -13,6 +13,7 @@ from bench.report.table.pattern_cells import NO_MAJORITY, NOT_RUN, Mark, Pattern
 from bench.report.table.patterns import Pattern, make_pattern_chart, measure_section
 from bench.trial.cut_outcome import REPEATED_ELECTIONS
 from bench.trial.failure_detector import Detector
+from bench.trial.faults.spec import read_fault
 
 TIMES = (Property.FAULT_TOLERANCE, Property.UNIQUENESS)
 REMARKS = {  # below a value
@@ -107,11 +108,12 @@ def _format_cell(row: Property, cell: PatternCell) -> Entry:
 def explain_gap(results: Results, algorithm: str, fault: str) -> str:
     """Say why a cell has no trials: its fault does not apply, or it was not run."""
     conditions = results.conditions(fault)
-    stored = conditions.delayed_fault or conditions.fault
+    key = read_fault(conditions.delayed_fault or conditions.fault).key
     engines = results.trials.loc[results.trials["fault"] == fault, "engine"]
     engine = next(iter(engines), results.engine)
-    cell = (engine, results.variant(algorithm).algorithm, stored, conditions.beats)
+    cell = (engine, results.variant(algorithm).algorithm, key, conditions.beats)
     for it in results.metadata.not_applicable:
-        if (it.engine, it.algorithm, it.fault, it.detector != Detector.PERFECT) == cell:
+        beats = it.detector != Detector.PERFECT
+        if (it.engine, it.algorithm, read_fault(it.fault).key, beats) == cell:
             return it.reason
     return "not run"

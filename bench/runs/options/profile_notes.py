@@ -22,6 +22,7 @@ from bench.runs.options.profiles import (
 from bench.runs.parse_options import parse_names, split_words
 from bench.runs.plan.value_sweep import expand_faults, expand_options
 from bench.trial.faults.parser import format_joined, parse_faults, parse_joined
+from bench.trial.faults.spec import read_fault
 
 CanRun = Callable[[str], bool]  # whether a fault is possible with the flags of the command
 # The options that give a grid other cells, and not only other trials
@@ -55,8 +56,7 @@ def _describe_dropped_grids(
     kept = [top, *(top | own for own in further)]
     dropped = [top | own for own in profile.get("also", []) if own not in further]
     if "faults" in flags:
-        asked = set(_list_values([flags], "faults"))
-        dropped = [it for it in dropped if asked.intersection(_list_values([it], "faults"))]
+        dropped = [it for it in dropped if _list_fault_keys(flags) & _list_fault_keys(it)]
     options = [option for option in CELL_OPTIONS if option not in flags]
     missing = _find_missing(dropped, kept, options)
     if not missing:
@@ -98,6 +98,10 @@ def _list_values(tables: Iterable[Mapping[str, Any]], option: str) -> list[str]:
         else:
             values += split_words(value)
     return list(dict.fromkeys(values))
+
+
+def _list_fault_keys(table: Mapping[str, Any]) -> set[str]:
+    return {read_fault(text).key for text in _list_values([table], "faults")}
 
 
 def _name_values(option: str, values: list[str]) -> str:

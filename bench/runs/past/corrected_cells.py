@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from bench.runs.past.stored_trials import READ_COLUMNS, TrialReader
 from bench.trial.corrections import Correction, StoredTrial
 from bench.trial.failure_detector import Detector
-from bench.trial.faults.spec import name_cell_fault
+from bench.trial.faults.spec import name_cell_fault, read_fault
 from bench.trial.row import Row, SystemTrial
 
 # Trials that differ in one of these never share a cell of a report
@@ -31,7 +31,7 @@ def read_cell_trial(
     """Read a trial from its `CELL_TRIAL_COLUMNS`, in which None stands for an empty value."""
     has_heartbeats = values["detector"] not in (Detector.PERFECT, "", None)
     cell = [values[column] or "" for column in CELL]
-    cell += [name_cell_fault(fault, values["cut_shape"]), has_heartbeats]
+    cell += [read_fault(name_cell_fault(fault, values["cut_shape"])).key, has_heartbeats]
     return CellTrial(tuple(cell), reader.read_cells(values, fault, is_real))
 
 

@@ -16,6 +16,7 @@ from bench.runs.projection.fit_costs import is_usable
 from bench.runs.storage.reader import read_rows
 from bench.runs.storage.writer import Run
 from bench.trial.failure_detector import Detector
+from bench.trial.faults.spec import read_fault
 from bench.trial.network.latency import read_matrix
 from bench.trial.parameter_units import join_parameters, max_delta
 from bench.trial.resolve import find_algorithm
@@ -48,7 +49,7 @@ def headline_grid(settings: Settings) -> Settings | None:
     """
     plain = []
     for grid in settings.grids:
-        faults = tuple(fault for fault in grid.faults if fault in HEADLINE_FAULTS)
+        faults = tuple(fault for fault in grid.faults if read_fault(fault).key in HEADLINE_FAULTS)
         is_plain = grid.detector == Detector.PERFECT and grid.initiators == "all" and not grid.dead
         engine = get_engine(grid.engine)
         is_measured = not (engine.repeatable or engine.exclusive or engine.spans_hosts)

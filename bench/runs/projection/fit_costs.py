@@ -15,6 +15,7 @@ from statistics import median
 from bench.engines.simulate.cpu_scheduler import FittedCosts
 from bench.runs.engine_registry import ENGINES, get_engine
 from bench.trial.failure_detector import Detector
+from bench.trial.faults.spec import read_fault
 from bench.trial.row import Row, Trial
 from bench.trial.scenario import CpuCosts
 
@@ -27,7 +28,8 @@ def is_usable(row: Row) -> bool:
     is_measured = row.engine in ENGINES and not get_engine(row.engine).repeatable
     if not is_measured or not isinstance(row, Trial) or not row.is_elected:
         return False
-    is_plain = row.fault in ("none", "leader-crash") and row.detector == Detector.PERFECT
+    fault = read_fault(row.fault).key
+    is_plain = fault in ("none", "leader-crash") and row.detector == Detector.PERFECT
     return is_plain and not row.link_delay and bool(row.cpu_s) and row.ctx_switches is not None
 
 

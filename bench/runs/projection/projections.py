@@ -26,6 +26,7 @@ from bench.runs.projection.deployments import (
     list_variants,
 )
 from bench.runs.storage.reader import read_manifest, read_rows
+from bench.trial.faults.spec import read_fault
 from bench.trial.row import Trial
 
 if TYPE_CHECKING:
@@ -116,7 +117,7 @@ def median_latencies(rows: Iterable[Trial]) -> dict[CellKey, Latency]:
     cells = defaultdict[CellKey, list[tuple[float, bool]]](list)
     for row in rows:
         if row.is_elected and row.elect_s is not None and row.agree_s is not None:
-            fault = "leader-crash" if "leader-crash" in row.fault else "none"
+            fault = "leader-crash" if read_fault(row.fault).node_faults else "none"
             waits = bool(row.timeouts if row.waited_s is None else row.waited_s)
             cells[row.algorithm, row.n, fault].append((row.elect_s + row.agree_s, waits))
     return {cell: summarise_latencies(trials) for cell, trials in cells.items()}

@@ -57,7 +57,7 @@ class FaultContext(NamedTuple):
 
     name: str  # of the fault
     text: str  # the same with its parameters
-    given: dict[str, Any]  # their values
+    given: dict[str, Any]  # their values, and the defaults of the others
     ids: Sequence[int]
     live: list[Position]
     moment: float  # of the first injection: s after the measured interval began
@@ -127,6 +127,7 @@ class fault(msgspec.Struct, dict=True):  # noqa: N801 (a decorator)
     # Whether it lasts for a time, `for`, which is chosen if it is not given
     has_duration: bool = False
     default: str | None = None  # of the unnamed parameter
+    defaults: dict[str, str] = {}  # of the others, by name; a stored fault may lack them
     applies_to: tuple[str, ...] = ("algorithms",)  # a subset of `KINDS`
     settled: bool = False  # whether it is injected once all nodes agree on a leader
     is_second_form: bool = False  # whether it applies to parameters that the first does not take
@@ -227,7 +228,7 @@ def set_clock(it: FaultContext) -> FaultEffects:
         yield it.inject(SetClock(target, shift))
 
 
-@fault("service-crash[:for=TIME]", applies_to=("recipes",))
+@fault("service-crash[:for=TIME]", defaults={"for": "1s"}, applies_to=("recipes",))
 def crash_service(it: FaultContext) -> FaultEffects:
     """the backend's leading server crashes (SIGKILL); a single server restarts after TIME (default
     1 s)"""
@@ -260,7 +261,7 @@ def lose_answer(it: FaultContext) -> FaultEffects:
     yield it.inject(LoseAnswer(Leader()))
 
 
-@fault("crash:rank=K|random=K[,within=TIME]")
+@fault("crash:rank=K|random=K[,within=TIME]", defaults={"within": "1ms"})
 def crash_some(it: FaultContext) -> FaultEffects:
     """the node with the K-th highest id (rank=K), or K random nodes at once (random=K), crash at a
     random time within TIME after the start (default 1 ms)"""
@@ -272,7 +273,7 @@ def crash_some(it: FaultContext) -> FaultEffects:
         # One node survives
         together = min(it.given["random"], len(by_rank) - 1)
         victims = it.rng.sample(by_rank, together)
-    at = it.rng.uniform(0, it.given.get("within", 0.001))
+    at = it.rng.uniform(0, it.given["within"])
     for position in sorted(victims):
         yield it.inject_at(at, Crash(NodeAt(position)))
 
@@ -295,7 +296,9 @@ def crash_leaders(it: FaultContext) -> FaultEffects:
         yield it.inject(Crash(Leader()), waits=turn > 0)
 
 
-@fault("crash-at:KIND[,nth=K][,before|after][,node=POSITION]")
+@fault(
+    "crash-at:KIND[,nth=K][,before|after][,node=POSITION]", defaults={"nth": "1", "when": "before"}
+)
 def crash_while_sending(it: FaultContext) -> FaultEffects:
     """a node crashes just before (or after) it sends its K-th message of type KIND, for example in
     the middle of a broadcast. Without node=POSITION, the first node to reach that message crashes.
@@ -303,8 +306,8 @@ def crash_while_sending(it: FaultContext) -> FaultEffects:
     yield CrashPoint(
         it.text,
         kind=it.choice,
-        nth=it.given.get("nth", 1),
-        after=it.given.get("when") == "after",
+        nth=it.given["nth"],
+        after=it.given["when"] == "after",
         position=it.given["node"].position if "node" in it.given else None,
     )
 
@@ -363,6 +366,7 @@ def slow_down(it: FaultContext) -> FaultEffects:
     covers="lossy",
     has_duration=True,
     default="leader-alone",
+    defaults={"side": "first"},
     applies_to=KINDS,
     settled=True,
 )
@@ -432,7 +436,7 @@ fault(
 
 def degrade(it: FaultContext) -> FaultEffects:
     """Yield a link fault that has a target, a start or a length."""
-    links = it.given.get("on", ALL)
+    links = it.given["on"]
     target = Leader() if parse_whom(links).roles else Nobody()
     action: Action
     if it.name == "delay":
@@ -452,26 +456,27 @@ for _name in ("loss", "delay", "duplicate", "reorder"):
         degrade,
         needs_heartbeats=_name in ("loss", "delay"),
         covers=FAULTS[_name].covers,
+        defaults={"on": ALL},
         settled=True,
         is_second_form=True,
     )
 
 
-@fault("false-suspicion[:for=TIME]", covers="asynchronous", settled=True)
+@fault("false-suspicion[:for=TIME]", covers="asynchronous", defaults={"for": "50ms"}, settled=True)
 def suspect_leader(it: FaultContext) -> FaultEffects:
     """the failure detector wrongly tells all other nodes that the leader has crashed; they trust
     the leader again after TIME (default 50 ms)"""
-    yield from it.inject_and_end(Suspect(Leader()), default=0.05)
+    yield from it.inject_and_end(Suspect(Leader()))
 
 
-@fault("churn:rate=RATE[,for=TIME]", settled=True)
+@fault("churn:rate=RATE[,for=TIME]", defaults={"for": "1s"}, settled=True)
 def churn(it: FaultContext) -> FaultEffects:
     """random nodes crash and recover, RATE times a second on average (at most 1,000), for TIME
     (default 1 s)"""
     up = list(it.live)
     down: list[Position] = []
     at = 0.0
-    end = it.given.get("for", 1.0)
+    end = it.given["for"]
     rate = it.given["rate"]
     while (at := at + it.rng.expovariate(rate)) < end:
         # At least one node is alive at any time

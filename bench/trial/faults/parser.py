@@ -51,6 +51,11 @@ class Fault(msgspec.Struct, frozen=True):
         return {key: read_value(self.name, key, self.parameters[key], keys) for key in keys}
 
     @property
+    def with_defaults(self) -> "Fault":
+        """Return it with the default of each parameter that it lacks."""
+        return Fault(self.name, self.form.defaults | self.parameters)
+
+    @property
     def whom(self) -> Whom:
         """Return the nodes and links that it names."""
         if "followers" in self.parameters:

@@ -49,7 +49,8 @@ def make_plan(  # noqa: PLR0913
     rates: list[str] = []
     for one in faults:
         injections: list[Injection] = []
-        context = FaultContext(one.name, str(one), one.values, ids, live, moment, rng)
+        given = one.with_defaults.values
+        context = FaultContext(one.name, str(one), given, ids, live, moment, rng)
         for effect in one.form.effects(context):
             match effect:
                 case Injection():

@@ -24,6 +24,7 @@ from bench.trial.faults.plan import (
     Pause,
     either,
 )
+from bench.trial.faults.spelling import LEADER_CRASH, expand_names, normalize_parts, use_names
 from bench.trial.faults.whom import ALL, LEADER, Roles, parse_whom
 from bench.trial.network.latency import seconds
 from bench.trial.network.link_sets import list_links
@@ -45,7 +46,6 @@ UNITS = {  # of the placeholders that stand for a quantity
 }
 # The cluster on which a fault shows what it does. The last node leads, so it is in the larger half
 POSITIONS = list(range(9))
-LEADER_CRASH = Fault("crash", {"": LEADER})
 
 
 class FaultValue(NamedTuple):
@@ -71,20 +71,20 @@ class FaultSpec:
         return tuple(part.name for part in self.parts)
 
     @cached_property
-    def kind(self) -> str:
-        """Return its usual spelling without `TIMING`, as in `pause:leader` or `loss:0.1`."""
-        parts = [_drop(_respell(part), TIMING) for part in self.parts]
-        return format_joined(tuple(parts)) or self.text
+    def key(self) -> str:
+        """Return one text for all its spellings, such as `leader-crash` for `crash:leader`."""
+        return format_joined(normalize_parts(self.parts)) or self.text
 
     @cached_property
-    def key(self) -> str:
-        """Return a text that is equal for equal values, as of `for=1s` and `for=1000ms`."""
-        parts = []
-        for part in self.parts:
-            numbers = {key: f"{value.number:.12g}" for key, value in _read_values(part).items()}
-            parameters = part.parameters | numbers
-            parts.append(Fault(part.name, dict(sorted(parameters.items()))))
+    def kind(self) -> str:
+        """Return its `key` without `TIMING`, as in `pause:leader` or `loss:0.1`."""
+        parts = [_drop(_respell(part), TIMING) for part in normalize_parts(self.parts)]
         return format_joined(tuple(parts)) or self.text
+
+    def name_usually(self, is_real: bool) -> str:
+        """Return its text with the usual names, for an algorithm or else for a real system."""
+        rename = expand_names if is_real else use_names
+        return format_joined(rename(self.parts)) or self.text
 
     # -- its values ------------------------------------------------------------------------------
 
@@ -198,7 +198,7 @@ class FaultSpec:
     @property
     def is_idle(self) -> bool:
         """Return whether it watches a cluster after its first election."""
-        return self.names[:1] == ("none",) and not self.is_none
+        return "none" in self.names and not self.is_none and not self.node_faults
 
     @property
     def is_leader_crash(self) -> bool:
@@ -292,19 +292,18 @@ def _drop(fault: Fault, keys: Collection[str]) -> Fault:
 
 
 def _is_leader_crash(fault: Fault) -> bool:
-    """Return whether a fault is `crash:leader`, also as the start of a sweep of its followers."""
-    return _drop(fault, ["followers"]) == LEADER_CRASH and not fault.values.get("followers")
+    return expand_names((fault,)) == (LEADER_CRASH,)
 
 
 def _respell(fault: Fault) -> Fault:
     """Return the fault that does to a settled leader what a `strike` does at a fixed time."""
     if _is_leader_crash(_drop(fault, ["at"])):
-        return Fault("leader-crash")
+        return LEADER_CRASH
     if fault.name != "strike" or "node" in fault.parameters:
         return fault
     match fault.parameters[""]:
         case "crash":
-            return fault if "for" in fault.parameters else Fault("leader-crash")
+            return fault if "for" in fault.parameters else LEADER_CRASH
         case "pause":
             return Fault("pause", {"": "leader"})
         case cut:
@@ -329,7 +328,8 @@ def _read_values(fault: Fault) -> dict[str, FaultValue]:
 def _first_action(fault: Fault) -> Action | None:
     """Return the first planned action of a fault on a node; a backend is no node."""
     rng = random.Random(0)
-    context = FaultContext(fault.name, str(fault), fault.values, POSITIONS, POSITIONS, 0.0, rng)
+    given = fault.with_defaults.values
+    context = FaultContext(fault.name, str(fault), given, POSITIONS, POSITIONS, 0.0, rng)
     first = next(iter(fault.form.effects(context)), None)
     if isinstance(first, Injection) and first.planned and not first.on_service:
         return first.action

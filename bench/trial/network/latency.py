@@ -60,6 +60,12 @@ def seconds(text: str) -> float:
     return duration
 
 
+def format_duration(duration: float) -> str:
+    """Return one text for a duration in seconds, such as `200ms` or `90s`."""
+    is_short = round(duration, 12) < 1
+    return f"{duration * 1e3:.12g}ms" if is_short else f"{duration:.12g}s"
+
+
 # -- matrices ------------------------------------------------------------------------------------
 
 
@@ -230,6 +236,19 @@ def suggest_latency() -> str:
 
 
 # -- models --------------------------------------------------------------------------------------
+
+
+def normalize_latency(text: str) -> str:
+    """Return one text for all spellings of a latency model. Any other text stays as it is."""
+    with suppress(ValueError):
+        match text.split(":"):
+            case [constant]:
+                return format_duration(seconds(constant))
+            case ["uniform" | "exp" as name, *times]:
+                return ":".join([name, *(format_duration(seconds(it)) for it in times)])
+            case ["lognormal", median, sigma]:
+                return f"lognormal:{format_duration(seconds(median))}:{float(sigma)}"
+    return text
 
 
 def choose_delta(text: str, places: Places = ()) -> float:

@@ -219,6 +219,17 @@ def shorten(name: str) -> str:
     return f"{name.count('-')}-links-{crc32(name.encode()):08x}"[:-4]
 
 
+def normalize_topology(name: str) -> str:
+    """Return one text for all orders of a graph's links, or all spellings of a family's number."""
+    if LINKS.fullmatch(name):
+        ends = [[*map(int, link.split("-"))] for link in name.split("/")]
+        return format_links(sorted({(min(it), max(it)) for it in ends}))
+    kind, _, number = name.partition(":")
+    with suppress(ValueError):
+        return f"{kind}:{float(number)}"
+    return name
+
+
 def graphs_of(n: int) -> list[str]:
     """Return the names of the graphs that can have n nodes."""
     found = []

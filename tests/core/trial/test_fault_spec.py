@@ -18,7 +18,7 @@ from bench.trial.faults.spec import read_fault
         ("strike:pause,at=1s,for=100ms", "pause:leader", True, 0.1),
         ("pause:2,for=1s", "pause:2", False, 1),
         ("strike:cut,for=2s,at=1s", "partition:leader-alone", True, 2),
-        ("cut:leader-all,for=2s", "cut:leader-all", True, 2),
+        ("cut:leader-all,for=2s", "cut:leader", True, 2),
         ("cut:leader-f20,for=2s", "cut:leader-f20", False, 2),
         ("cut:quorum-loss,for=2s,flap=1s", "cut:quorum-loss,flap=1s", False, 2),
         ("partition:minority,for=1s", "partition:minority", True, 1),

@@ -16,9 +16,10 @@ from bench.report.data.figure_subsets import (
     select_leases,
     select_projected,
 )
-from bench.report.data.grouping import name_comparable_parameters, needs_quorum
+from bench.report.data.grouping import needs_quorum
 from bench.report.data.measures import MESSAGES
 from bench.report.data.projected_latency import list_clusters, projected_at, projected_sizes
+from bench.report.data.spellings import name_comparable_parameters
 from bench.report.table.pattern_grids import explain_gap
 from bench.runs.projection.deployments import Deployment
 from bench.runs.projection.projections import Latency, ProjectedCell, Projections
