@@ -122,9 +122,9 @@ def _restate_runs(run: Results, other: Results, aliases: dict[str, str]) -> tupl
     defaults = _list_shared_defaults(run, other, aliases)
     adopt_spellings(trials, run.trials, (other.metadata, run.metadata), defaults)
     name_initiators(trials)
-    _adopt_unused_detectors(trials, run.trials)
     other = replace(other, trials=trials)
-    return restate_detector(run, other), restate_detector(other, run)
+    run, other = restate_detector(run, other), restate_detector(other, run)
+    return run, replace(other, trials=_adopt_unused_detectors(other.trials, run.trials))
 
 
 def _list_shared_defaults(run: Results, other: Results, aliases: dict[str, str]) -> Defaults:
@@ -136,7 +136,7 @@ def _list_shared_defaults(run: Results, other: Results, aliases: dict[str, str])
     return shared
 
 
-def _adopt_unused_detectors(trials: pd.DataFrame, model: pd.DataFrame) -> None:
+def _adopt_unused_detectors(trials: pd.DataFrame, model: pd.DataFrame) -> pd.DataFrame:
     """Give an algorithm with its own heartbeats the detector of another run, since it runs none.
 
     That is left alone in a cell for which either run has several.
@@ -150,8 +150,7 @@ def _adopt_unused_detectors(trials: pd.DataFrame, model: pd.DataFrame) -> None:
         sides.append(distinct.drop_duplicates(cell, keep=False))
     shared = sides[0][cell].merge(sides[1]).set_index(cell)
     adopted = trials[cell].join(shared, on=cell)
-    for column in columns:
-        trials[column] = trials[column].mask(adopted[column].notna(), adopted[column])
+    return trials.assign(**{it: adopted[it].fillna(trials[it]) for it in columns})
 
 
 def _check_has_trials(run: Results) -> None:

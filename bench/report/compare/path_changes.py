@@ -89,7 +89,7 @@ def _pair_timers(old: Log, new: Log) -> dict[str, str]:
     for log in (old, new):
         fired.append(Counter(name_timer(it) for it in log.events if it.what == EventKind.TIMER))
     matched = match_names(*fired)
-    names = {}
+    names = dict[str, str]()
     for successor in matched.values():
         gone = [name for name in fired[0] if matched.get(name) == successor]
         added = [name for name in fired[1] if matched.get(name, name) == successor]

@@ -260,7 +260,7 @@ def _make_conditions(
         is_shape=key.is_shape,
     )
     # The name stays as it was typed, because users select trials by it
-    return replace(typed, fault=typed.spec.name_usually(is_real=own["real"].any()))
+    return replace(typed, fault=typed.spec.name_usually(is_real=bool(own["real"].any())))
 
 
 def add_clocks(trials: pd.DataFrame, named: NamedConditions) -> NamedConditions:

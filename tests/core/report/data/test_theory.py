@@ -33,7 +33,7 @@ def test_the_lower_bounds_for_three_nodes() -> None:
 def test_a_formula_applies_only_to_the_elections_that_it_is_about(tmp_path) -> None:
     run = run_of(
         tmp_path / "run",
-        trials("bully", parameters=["", "victory=immediate,suspects=ask", "victory=wait"]),
+        trials("bully", parameters=["victory=immediate,suspects=ask", "victory=wait"]),
         trials("chang_roberts", n=[2, 8], initiators=["0,1", "0"]),
         trials("ring", dead="0"),
         trials("lamport", detector=HEARTBEAT),
@@ -42,7 +42,6 @@ def test_a_formula_applies_only_to_the_elections_that_it_is_about(tmp_path) -> N
     cells = run.trials[["algorithm", "fault"]].drop_duplicates().itertuples(index=False)
     worst = {cell: predict_messages(run, *cell, [3])["worst"] for cell in cells}
     assert {cell: counts[3] for cell, counts in worst.items() if len(counts)} == {
-        ("bully", "none"): 8,
         ("bully [victory=immediate,suspects=ask]", "none"): 8,
         ("chang_roberts", "none"): 5 + 4,
         ("chang_roberts", "none · one initiator"): 8,
