@@ -184,6 +184,7 @@ def test_a_report_has_the_same_figures_and_words_for_both_forms(named, spelt):
         assert results.faults[1].startswith(fault)
         page = build_report(Path("out")).read_text()
         figures = {path.name for path in Path("out/figures").iterdir()}
-        outputs.append((figures, re.findall(r"<(?:h[1-4]|th|figcaption)\b[^>]*>([^<]*)", page)))
+        titles = [it.title for it in results.list_conditions()]
+        outputs.append((figures, titles, re.findall(r"<(?:h[1-4]|th|figcaption)\b[^>]*>([^<]*)", page)))
     assert "messages_by_n.svg" in outputs[0][0]
     assert outputs[0] == outputs[1]
