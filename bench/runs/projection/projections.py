@@ -183,7 +183,8 @@ def _match_cells(folder: Path, rows: dict[Deployment, list[Trial]]) -> list[Proj
     measured = summarise(headline_trials(grid, every_row))
     medians = {deployment: summarise(own) for deployment, own in rows.items()}
     cells = []
-    for cell in product(starmap(name, list_variants(grid)), sorted(grid.nodes), grid.faults):
+    faults = list(dict.fromkeys(read_fault(text).key for text in grid.faults))
+    for cell in product(starmap(name, list_variants(grid)), sorted(grid.nodes), faults):
         here = measured.get(cell)
         if here is None or not here.median:
             continue

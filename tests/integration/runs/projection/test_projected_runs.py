@@ -158,3 +158,9 @@ def test_a_users_algorithm_is_calibrated(tmp_path: Path) -> None:
     assert (fitted.algorithm, fitted.n) == (mine, 5)
     assert sum(astuple(fitted.costs)) > 0
     assert read_rows(tmp_path)[0].verdict == "elected"
+
+
+def test_a_leader_crash_is_projected_in_its_other_spelling(tmp_path: Path) -> None:
+    run = api.run(algorithms="bully", nodes=4, faults="crash:leader", trials=2, project=True, out=tmp_path / "run")
+    assert run.projections is not None
+    assert [cell.fault for cell in run.projections.cells] == ["leader-crash"]
