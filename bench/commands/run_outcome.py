@@ -53,7 +53,7 @@ class Output(NamedTuple):
     against: Path | None = None
 
 
-def despite_failure(older: Path, list_changes: Callable[[], list[str]]) -> list[str]:
+def despite_failure(older: str, list_changes: Callable[[], list[str]]) -> list[str]:
     """Return the lines of a comparison, or say why there is none: it never fails a run."""
     try:
         return list_changes()
@@ -135,21 +135,24 @@ class RunOutcome:
     @contextmanager
     def comparing(self) -> Iterator[Callable[[], list[str]]]:
         """Yield a function that returns the lines on what changed, since `--against` or an edit."""
-        older = self.output.against
-        if older is not None:
-            yield partial(despite_failure, older, partial(self.compare_against, older))
-            return
-        if self.has_summary:
-            older = find_run_before_edit(self.run.folder, self.run.manifest)
-        if older is None:
+        if older := self.output.against:
+            yield partial(despite_failure, str(older), partial(self.compare_against, older))
+        elif self.has_summary:
+            # Neither the search nor the comparison then delays the tables
+            with call_in_fork(self.compare_since_edit) as wait:
+                yield partial(despite_failure, "the last run", wait)
+        else:
             yield list
-            return
+
+    def compare_since_edit(self) -> list[str]:
+        """Compare with the run that this one repeats, and return the lines if the code differs."""
+        older = find_run_before_edit(self.run.folder, self.run.manifest)
+        if older is None:
+            return []
         from bench.report.compare.since import compare_with_run, describe_since
 
-        results = self.results
-        assert results is not None
-        with call_in_fork(lambda: describe_since(compare_with_run(older, results))) as wait:
-            yield partial(despite_failure, older, wait)
+        assert self.results is not None
+        return describe_since(compare_with_run(older, self.results))
 
     def compare_against(self, older: Path) -> list[str]:
         """Compare with the run of `--against`, keep that for the page, and return its lines."""

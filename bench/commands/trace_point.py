@@ -18,6 +18,7 @@ from bench.report.data.points import (
 )
 from bench.run_options import name_flag
 from bench.runs.engine_registry import get_engine
+from bench.runs.option_keys import normalize_option
 from bench.runs.options.settings import print_notes
 from bench.runs.options.stored_settings import list_untrusted
 from bench.runs.parse_options import parse_assignments, split_words
@@ -194,6 +195,8 @@ def _is_same(name: str, typed: str, stored: str) -> bool:
     """Return whether a typed value is a stored one, in any spelling."""
     if normalize_value(typed) == normalize_value(stored):
         return True
+    if normalize_option(name, typed) == normalize_option(name, stored):
+        return True
     if name == "faults":
         with reading("--faults"):
             keys = [read_fault(format_joined(plan)).key for plan in parse_faults(typed)]
@@ -209,6 +212,5 @@ def _abbreviates(name: str, typed: str, stored: str) -> bool:
         case "initiators":
             return typed == "one" and stored in (SPREAD, "random:1")
         case "faults":
-            is_alias = read_fault(typed).is_leader_crash and read_fault(stored).is_leader_crash
-            return is_alias or stored.startswith((f"{typed},", f"{typed}:", f"{typed}+"))
+            return stored.startswith((f"{typed},", f"{typed}:", f"{typed}+"))
     return False

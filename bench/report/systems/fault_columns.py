@@ -25,7 +25,7 @@ TABLES = {  # by title, the faults in their order
         "lost-answer",
         "leader-crash+service-crash",
     ),
-    DISTANCE_TITLE: tuple(f"delay:{delay}ms+leader-crash" for delay in (5, 50, 150, 300)),
+    DISTANCE_TITLE: tuple(f"leader-crash+delay:{delay}ms" for delay in (5, 50, 150, 300)),
     OTHER_TITLE: (
         "none",
         "rolling-update",

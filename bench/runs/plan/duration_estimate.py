@@ -45,7 +45,7 @@ def read_pace(what: str, home: Path = Path("results"), usual: float = 1.0) -> fl
     for path in list_manifests(home)[:MAX_PACE_RUNS]:
         # Anything may lie in its place
         with suppress(OSError, ValueError, LookupError, TypeError, RecursionError):
-            past = msgspec.json.decode(read_file(Path(path)))
+            past = msgspec.json.decode(read_file(path))
             pace: float = past["pace"][what]
             if past["machine"]["cpu"] == cpu_name() and 0 < pace < 1e6:
                 return pace

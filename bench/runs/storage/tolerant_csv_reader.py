@@ -68,7 +68,7 @@ class StoredTable(NamedTuple, Generic[Item]):
     problems: list[ParseProblem]
 
 
-def read_file(path: Path) -> bytes:
+def read_file(path: Path | str) -> bytes:
     """Read a file of a run.
 
     Anything but a regular file raises OSError, because a pipe could block forever.

@@ -79,7 +79,7 @@ def test_equal_code_gets_no_line_and_equal_results_get_one(project):
 
 
 def test_runs_of_other_cells_or_conditions_are_passed_over(project):
-    project.store("same", a="./lcr.py:LCR", n="5,3", t="20", s="7")
+    project.store("same", "--latency", "0.02s", a="./lcr.py:LCR", n="5,3", t="20", s="7")
     project.edit(*TWICE)
     project.store("sizes", n="3,5,8")
     project.store("faults", f="leader-crash")
