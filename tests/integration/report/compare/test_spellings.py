@@ -151,7 +151,7 @@ def test_a_typed_value_is_not_taken_for_a_default_that_was_edited():
     Path("far/spelt.py").write_text(MINE.replace("number(5", "number(9"))
     edited = {"algorithms": "far/spelt.py"}
     check_paired(run("a", **OWN, param="Mine.wait=9"), run("b", **edited, param="Mine.wait=9"))
-    with pytest.raises(BadInputError, match="other parameters: suspects=skip,wait=5; suspects=skip;"):
+    with pytest.raises(BadInputError, match="other parameters: wait=5; the defaults;"):
         compare_results(run("c", **OWN, param="Mine.wait=5"), run("d", **edited))
 
 
