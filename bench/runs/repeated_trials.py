@@ -27,6 +27,7 @@ from bench.trial.row import GRID_COLUMNS, OPTION_COLUMNS, Row, SystemTrial, Tria
 # Columns in which equal simulations of two runs may differ
 RUN_SPECIFIC_COLUMNS = {"schema", "run", "trial", "rep", "load", *GRID_COLUMNS.values()}
 RUN_SPECIFIC_COLUMNS |= {"cut_outcome", "leaders", "counted_s", "withheld"}  # older rows lack them
+RUN_SPECIFIC_COLUMNS |= {"idle_messages_s", "idle_bytes_s"}  # and these, under `observe` or loss
 # Other columns have what these options come to, so equal rows differ at most in their spelling
 RESOLVED_OPTIONS = ("initiators", "latency", "detector", "delta")
 DECIMALS = 6  # that a copy keeps even if a spreadsheet has saved it

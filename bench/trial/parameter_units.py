@@ -60,6 +60,15 @@ def normalize_parameters(text: str, declared: Declared) -> str:
     return join_parameters({name: it for name, it in values.items() if it != defaults.get(name)})
 
 
+def is_duration(text: str) -> bool:
+    """Return whether a value has a unit of time, unlike a multiple of delta."""
+    try:
+        seconds(text)
+    except ValueError:
+        return False
+    return True
+
+
 def durations(declared: Declared, texts: Mapping[str, str]) -> dict[str, float]:
     """Return the parameters that are given as a duration, in seconds."""
     found = {}

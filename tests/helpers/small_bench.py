@@ -8,6 +8,7 @@ import pandas as pd
 from bench import api
 
 PROFILE = Path(__file__).with_suffix(".toml")
+MAIN = ("", "tables")  # the sections of its main trials
 
 
 def write_small_bench(folder: Path) -> Path:
@@ -18,7 +19,7 @@ def write_small_bench(folder: Path) -> Path:
     api.run(profile=str(PROFILE), out=folder)
 
     rows = pd.read_csv(folder / "trials.csv", dtype=str, keep_default_na=False)
-    is_main = (rows["section"] == "") & (rows["cut_shape"] == "")
+    is_main = rows["section"].isin(MAIN) & (rows["cut_shape"] == "")
     rows.loc[is_main, ["engine", "option_clock", "uss_kb"]] = ["processes", "virtual", "3072"]
     rows.loc[is_main, "wall_s"] = rows["observed_s"]
     rows.loc[is_main, "cpu_s"] = (rows["sent"].astype(int) / 10_000).astype(str)
@@ -26,7 +27,7 @@ def write_small_bench(folder: Path) -> Path:
 
     manifest = json.loads((folder / "manifest.json").read_text())
     for grid in (manifest["settings"], *manifest["settings"]["also"]):
-        if not grid["section"] and grid["faults"] != ["cut:every"]:
+        if grid["section"] in MAIN and grid["faults"] != ["cut:every"]:
             grid.update(engine="processes", clock="virtual")
     (folder / "manifest.json").write_text(json.dumps(manifest))
     return folder

@@ -134,7 +134,8 @@ class FaultModel:
         # Time of the last activity other than heartbeats and detector messages (ns)
         self.last_change = 0
         self.max_detector_hop = 0  # ns
-        self.idle = IdleTraffic() if scenario.heartbeats and scenario.is_undisturbed else None
+        counts_heartbeats = scenario.heartbeats and scenario.measures_idle_traffic
+        self.idle = IdleTraffic() if counts_heartbeats else None
         self.overtaken = 0  # how many messages overtook another one on their link
         self.latest_arrivals: dict[int, int] = defaultdict(int)  # by link, under `reorder` (ns)
         self.cpu: CpuScheduler | None = None  # only in the measured interval, with `--cores`

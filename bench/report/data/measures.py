@@ -25,6 +25,7 @@ from bench.trial.format_names_and_units import (
 from bench.trial.row import COLUMNS
 
 Compute = Callable[[pd.DataFrame], Any]  # returns a value for each of some trials
+MIN_IDLE_PERIODS = 3  # of the detector: the last node elects in one, and then sends in two
 
 
 class Caveat(Enum):
@@ -296,8 +297,20 @@ SHOWN_TIME = replace(TIME, note="The latency of a first election, or else the do
 TWO_LEADERS = Measure("Two leaders", "overlap_s", "ms", "The time in which several nodes led.")
 BYTES = Measure("Bytes", "bytes", "bytes", "payload of an election")
 MESSAGE_SIZE = Measure("Message size", "bytes / messages", "bytes", "mean size of a message")
-IDLE_MESSAGES = Continuous("Idle messages", "idle_messages_s", "per second", "heartbeats when idle")
-IDLE_BYTES = Continuous("Idle bytes", "idle_bytes_s", "per second", "payload of these heartbeats")
+IDLE_MESSAGES = Continuous(
+    name="Idle messages",
+    column="idle_messages_s",
+    unit="per second",
+    note="heartbeats when idle",
+    compute=lambda trials: trials["idle_messages_s"].mask(_mark_brief(trials)),
+)
+IDLE_BYTES = Continuous(
+    name="Idle bytes",
+    column="idle_bytes_s",
+    unit="per second",
+    note="payload of these heartbeats",
+    compute=lambda trials: trials["idle_bytes_s"].mask(_mark_brief(trials)),
+)
 CPU_TIME = Measure("CPU time", "cpu_s / n", "ms", "CPU time of a node")
 MEMORY = Continuous("Memory", "uss_kb / 1024", "MiB", "memory of a node (USS)")
 BUSIEST = Measure("Busiest node", "max_sent_by_node", "messages", "sent by the busiest node")
@@ -308,6 +321,16 @@ FAILURE_COLUMNS = (
     *("overlap_s", "overlap_anywhere", "violations", "availability", "leader_changes", "churn"),
     *("false_suspicions", "leaders", "stale_s", "stale_acts", "stale_accepted", "acked_lost"),
 )
+
+
+def _mark_brief(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials that may have ended before each node's detector sent twice.
+
+    Their idle traffic lacks those nodes. An algorithm with its own heartbeats runs on for longer.
+    """
+    with_leader = trials["observed_s"] - trials["downtime_s"]
+    is_brief = with_leader < MIN_IDLE_PERIODS * trials["heartbeat_s"]
+    return is_brief & trials["max_timeout_s"].isna()
 
 
 def find_measure(trials: pd.DataFrame, name: str) -> Measure:

@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from bench.report.data.measures import ELECTED
+from bench.report.data.measures import ELECTED, IDLE_MESSAGES
 from bench.report.data.results import Results, once
 from bench.report.table.by_axis import AxisTable, Curve
 from bench.report.table.captions import describe_caveats, describe_omissions
@@ -17,6 +17,7 @@ from bench.report.table.questions import (
     count_successes,
     list_size_rows,
     list_sweep_tables,
+    tabulate_by_size,
 )
 from bench.report.table.sheets import Sheet
 from bench.trial.format_names_and_units import (
@@ -114,7 +115,17 @@ def list_size_grids(sheet: Sheet) -> list[Grid]:
             orders = [Entry(growth.get(curve.name, "")) for curve in row.panels[0].curves]
             messages.columns.append(GridColumn("", "Growth", orders))
         grids += [messages, time]
-    return grids
+    return [*grids, *_list_idle_grids(sheet.results)]
+
+
+def _list_idle_grids(results: Results) -> list[Grid]:
+    """List the idle traffic by size, under each of its conditions that ran at several sizes."""
+    idle = results.select(results.find_trials(lambda it: it.spec.only_watches))
+    if idle.trials["n"].nunique() < 2:
+        return []
+    table = tabulate_by_size(idle, [IDLE_MESSAGES])
+    panels = [panel for panel in table.panels if panel.has_lines and panel.has_values]
+    return [make_axis_grid(table, it, has_intervals=False, has_outcomes=False) for it in panels]
 
 
 def explain_size_grids(sheet: Sheet) -> Iterator[str]:

@@ -14,6 +14,7 @@ class Baseline:
     """
 
     def __init__(self, older: Results | None) -> None:
+        self.results = older
         sections = list_sections(older) if older else []
         self.sections = {section.key: section for section in sections}
 

@@ -1,6 +1,6 @@
 """Format the cells of a section as the entries of a table, with one value in each."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from bench.report.data.grouping import mark_faults
 from bench.report.data.measures import Measure
@@ -13,10 +13,13 @@ from bench.report.table.sections import Column, Section
 from bench.trial.format_names_and_units import format_trial_counts, name_some
 
 Entries = dict[str, Entry]  # a column, by algorithm
+ListEntries = Callable[[Results, Section], Entries]
 NO_VALUE = "—"
 NOT_RUN = Entry("not run", Tone.NOTE)
 LATENCY_TERM = "Election latency: from the start of an election until all nodes know the leader."
 TWO_LEADERS_HEAD = "two leaders in total, worst trial"
+IDLE_HEAD = "messages a second"
+ISOLATED_HEAD = "worst trial"
 # What the headings of columns mean
 TERMS = {
     "latency": LATENCY_TERM,
@@ -24,6 +27,8 @@ TERMS = {
     "downtime": "Downtime: the time without a leader that a majority of {voters} follows{others}.",
     "failover": "Failover: from the fault until another node leads.",
     "suspicions": "Suspicions: the failure detector's messages, other than its heartbeats.",
+    IDLE_HEAD: "Idle: the heartbeats of all nodes while nothing fails, from the algorithm or its "
+    "detector.",
     TWO_LEADERS_HEAD: "“–”: {unseen}.",
     "unfinished": "Unfinished: the trials without one stable leader that all live nodes follow.",
     "succeeded": "Succeeded: all nodes agreed on a stable leader, and there was no split brain.",
@@ -64,7 +69,22 @@ def list_values(section: Section, measure: Measure, baseline: Baseline) -> Entri
         before = _format_before(baseline.compare(section, name, cell))
         tone = Tone.FAILURE if _shows_failures(cell) and cell.is_wrong else Tone.PLAIN
         below = "\n".join(filter(None, [_format_wait(cell), before]))
-        entries[name] = Entry(_format_value(cell), tone, below, _format_tooltip(cell))
+        entries[name] = Entry(_format_value(cell), tone, below, format_tooltip(cell))
+    return entries
+
+
+def list_with_older(
+    results: Results, section: Section, baseline: Baseline, list_entries: ListEntries
+) -> Entries:
+    """Return some entries of a section, and below each that of an older run, if it differs."""
+    entries = list_entries(results, section)
+    before = baseline.sections.get(section.key)
+    older = list_entries(baseline.results, before) if baseline.results and before else {}
+    for name, entry in entries.items():
+        old = older.get(name, entry)
+        if old.lines != entry.lines and old.text != NO_VALUE:
+            was = _format_before(", ".join(old.lines))
+            entries[name] = entry._replace(second=f"{entry.second}\n{was}".strip())
     return entries
 
 
@@ -123,7 +143,7 @@ def _format_before(text: str | None) -> str:
     return f"was {text}" if text else ""
 
 
-def _format_tooltip(cell: Cell) -> str:
+def format_tooltip(cell: Cell) -> str:
     if not cell.has_value:
         return ""
     interval = cell.interval and f"95% interval {cell.interval}"

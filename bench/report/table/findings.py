@@ -11,11 +11,13 @@ from typing import NamedTuple
 from bench._support.plural import pluralize
 from bench.report.data.measures import MESSAGES
 from bench.report.data.results import Results
+from bench.report.table.idle import measure_traffic
 from bench.report.table.outcomes import TO_THE_END
 from bench.report.table.overview import make_overview
 from bench.report.table.pattern_cells import NOT_TIMED, Mark, PatternCell, Property, measure_cost
 from bench.report.table.patterns import Pattern, PatternChart, make_pattern_chart
 from bench.report.table.sections import Section, list_sections
+from bench.report.table.spurious_elections import describe_spurious_elections
 from bench.report.table.winner_sentences import describe_winners
 from bench.trial.format_names_and_units import (
     capitalize,
@@ -52,21 +54,24 @@ def list_findings(book: Results) -> list[Finding]:
     if chart is None or book.valid.empty:
         return []
     findings = describe_chart(chart)
-    if messages := _describe_messages(book):
-        findings.insert(0, Finding(MESSAGES.name, messages))
+    if spurious := list(describe_spurious_elections(book)):
+        findings.insert(0, Finding("Stability", "\n".join(spurious)))
+    if messages := [*_describe_messages(book), *_describe_idle_traffic(book)]:
+        findings.insert(0, Finding(MESSAGES.name, "\n".join(messages)))
     if winners := describe_winners(book):
         findings.insert(0, Finding("Who won", " ".join(map(capitalize, winners))))
     return findings
 
 
-def _describe_messages(book: Results) -> str | None:
+def _describe_messages(book: Results) -> Iterator[str]:
     """Give the range of the mean messages in a first election, or else under the first fault."""
     overview = make_overview(book)
     assert overview is not None
     sheet = overview.sheet
     counted = [it for it in (*sheet.leading, *sheet.sections) if _list_counts(it)]
+    counted = [it for it in counted if not it.conditions.spec.only_watches]
     if not counted:
-        return None
+        return
     # Algorithms differ most in large clusters, but the range must not lose one that stopped early
     sizes = [it for it in list_sections(book.main) if it.conditions == counted[0].conditions]
     section = max(sizes, key=lambda it: (len(_list_counts(it)), it.n))
@@ -78,7 +83,26 @@ def _describe_messages(book: Results) -> str | None:
         text += f", {MESSAGES.omission}"
     if others := [label for name, label in labels.items() if name not in counts]:
         text += f"; no count for {name_some(others)}"
-    return f"{capitalize_title(section.title)}: {text}."
+    yield f"{capitalize_title(section.title)}: {text}."
+
+
+def _describe_idle_traffic(book: Results) -> Iterator[str]:
+    """Give the range of the idle traffic, unless the overview of a digest has it anyway."""
+    overview = make_overview(book)
+    assert overview is not None
+    if overview.is_digest or not overview.idle:
+        return
+    section = overview.idle[0]
+    cells = measure_traffic(book.main, section)
+    labels = {name: overview.sheet.label(name) for name in cells}
+    rates = {name: PatternCell(it.text, it.value) for name, it in cells.items() if it.has_value}
+    clauses = []
+    if rates:
+        nodes = pluralize(section.n, "node")
+        clauses.append(f"{_format_ends(labels, rates)} a second among {nodes}")
+    if others := [label for name, label in labels.items() if name not in rates]:
+        clauses.append(f"no heartbeats were measured for {name_some(others)}")
+    yield f"{capitalize_title(section.short_title)}: {'; '.join(clauses)}."
 
 
 def _list_counts(section: Section) -> dict[str, PatternCell]:
@@ -154,11 +178,13 @@ def _describe_downtime(chart: PatternChart) -> Iterator[str]:
         section = pattern.section
         if pattern.fault.is_leader_crash:
             return 0, section.n != chart.n, -len(section.keys), not section.is_comparable
-        return 1, not _has_downtime(pattern), section.conditions.is_first
+        # A fault that ends before a failover shows only its own length
+        is_too_short = not any(it.is_tested for it in pattern.cells[Property.UNIQUENESS].values())
+        return 1, not _has_downtime(pattern), is_too_short, section.conditions.is_first
 
     pattern = min(faulty, key=order)
     cells = {name: pattern.get(Property.FAULT_TOLERANCE, name) for name in chart.labels}
-    timed = {name: it for name, it in cells.items() if it.is_tested and it.length is not None}
+    timed = {name: it for name, it in cells.items() if it.length is not None}
     clauses = []
     if timed:
         clauses.append(f"{_format_ends(chart.labels, timed, ' ms')} of {chart.time.name.lower()}")
@@ -174,7 +200,7 @@ def _describe_downtime(chart: PatternChart) -> Iterator[str]:
 def _has_downtime(pattern: Pattern) -> bool:
     """Return whether a pattern cost some algorithm its leader, as a follower's crash does not."""
     cells = pattern.cells[Property.FAULT_TOLERANCE].values()
-    return any(cell.is_tested and (cell.length or cell.mark) for cell in cells)
+    return any(cell.length or cell.mark for cell in cells)
 
 
 def _format_ends(

@@ -13,11 +13,15 @@ from bench.report.table.baseline import Baseline
 from bench.report.table.caveats import list_caveats, name_those
 from bench.report.table.condition_phrases import describe_overlays, format_headline
 from bench.report.table.entries import (
+    IDLE_HEAD,
+    ISOLATED_HEAD,
     Entries,
+    ListEntries,
     define_terms,
     fill_columns,
     list_suspicions,
     list_values,
+    list_with_older,
 )
 from bench.report.table.grids import Grid
 from bench.report.table.ideas import (
@@ -27,6 +31,8 @@ from bench.report.table.ideas import (
     list_options,
     mark_rerun,
 )
+from bench.report.table.idle import explain_delta, list_idle_sections, list_traffic
+from bench.report.table.isolation import list_isolations, list_outcomes
 from bench.report.table.sections import Column, Section
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.trial.format_names_and_units import capitalize_title, format_trial_counts, name_some
@@ -37,7 +43,7 @@ class Group(NamedTuple):
 
     title: str
     columns: dict[str, Entries]  # by their own headings
-    times: Column  # the cells of its time, if it shows one
+    times: Column = {}  # the cells of its time, if it shows one
 
 
 class Overview(NamedTuple):
@@ -47,8 +53,9 @@ class Overview(NamedTuple):
     sheet: Sheet
     is_digest: bool  # whether the profile asks for only the main columns
     scored: list[Section]  # its first elections and leader crashes
+    idle: list[Section]  # whose traffic it shows
     names: list[str]  # of the algorithms in its rows
-    groups: list[Group]
+    groups: dict[tuple[str, int], Group]  # by the keys of their sections
 
     def format_headline(self, shown: Iterable[Section]) -> str:
         """Say where it ran, and how many trials its algorithms have in the sections `shown`."""
@@ -65,7 +72,7 @@ class Overview(NamedTuple):
     @property
     def grid(self) -> Grid:
         columns = []
-        for group in self.groups:
+        for group in self.groups.values():
             columns += fill_columns(capitalize_title(group.title), group.columns, self.names)
         variants = {self.label(name): self.book.variant(name) for name in self.names}
         ideas = {label: idea for label, it in variants.items() if (idea := describe_idea(it))}
@@ -80,6 +87,8 @@ class Overview(NamedTuple):
             notes += explain_reruns(grid.labels)
             notes.append(explain_options(grid.ideas.values()))
             notes += define_terms(self.book, [column.head for column in grid.columns])
+            for section in self.idle[:1]:
+                notes += explain_delta(self.book.main, section)
         else:
             notes += self._name_variants()
         return list(filter(None, [*notes, *self.list_caveats()]))
@@ -94,7 +103,7 @@ class Overview(NamedTuple):
         """Say why some of its values cannot be compared."""
         sheet = self.sheet
         scored = self.scored
-        times = {it.short_title: group.times for it, group in zip(scored, self.groups, strict=True)}
+        times = {it.short_title: self.groups[it.key].times for it in scored}
         if not self.is_digest:
             times |= {it.short_title: it.columns[sheet.time] for it in sheet.patterns}
         busy = [title for title, own in times.items() if name_those([own], Caveat.CPU_BOUND)]
@@ -122,17 +131,28 @@ def make_overview(book: Results) -> Overview | None:
     is_digest = bool(settings and settings.brief and sheet.scorecard)
     baseline = Baseline(book.before)
     scored = sheet.leading if is_digest else sheet.scorecard
-    groups = [_score(it, _choose_measures(it, is_digest), baseline) for it in scored]
-    if is_digest and (alone := _find_one_initiator(sheet)):
-        scored.insert(0, alone)
-        groups.insert(0, _score(alone, [MESSAGES], baseline))
+    idle = _keep_nearest(list_idle_sections(book.main), sheet.n)[: 1 if is_digest else None]
+    isolated = _keep_nearest(list_isolations(book.main), sheet.n)[:1]
 
-    names = sheet.list_algorithms(sheet.sections)
+    groups = {it.key: _score(it, _choose_measures(it, is_digest), baseline) for it in scored}
+
+    def add(section: Section, title: str, head: str, list_entries: ListEntries) -> None:
+        if section.n != sheet.n:
+            title += f", {pluralize(section.n, 'node')}"
+        entries = list_with_older(book.main, section, baseline, list_entries)
+        groups[section.key] = Group(title, {head: entries})
+
+    for section in idle:
+        add(section, _title_idle(section, len(idle) == 1), IDLE_HEAD, list_traffic)
+    for section in isolated:
+        add(section, section.short_title, ISOLATED_HEAD, list_outcomes)
+
+    names = sheet.list_algorithms([*sheet.sections, *idle, *isolated])
     if is_digest:
         cells = scored[-1].columns[scored[-1].time]
         times = {name: cell.value for name, cell in cells.items() if cell.has_value}
         names.sort(key=lambda name: times.get(name, math.inf))
-    return Overview(book, sheet, is_digest, scored, names, groups)
+    return Overview(book, sheet, is_digest, scored, idle, names, groups)
 
 
 def explain_graph(results: Results) -> Iterator[str]:
@@ -143,11 +163,17 @@ def explain_graph(results: Results) -> Iterator[str]:
         yield f"{overlays}."
 
 
-def _find_one_initiator(sheet: Sheet) -> Section | None:
-    """Return the first election that one node starts, if the leading one has other initiators."""
-    leading = [section.key for section in sheet.leading]
-    others = [it for it in sheet.scorecard if it.conditions.is_first and it.key not in leading]
-    return next((it for it in others if it.conditions.initiators == "one"), None)
+def _keep_nearest(sections: Sequence[Section], n: int) -> list[Section]:
+    """Keep the sections of the size `n`, or else of the nearest one."""
+    nearest = min((it.n for it in sections), key=lambda own: abs(own - n), default=n)
+    return [section for section in sections if section.n == nearest]
+
+
+def _title_idle(section: Section, is_alone: bool) -> str:
+    """Return the heading of an idle cluster. A rate does not depend on how long it was watched."""
+    conditions = section.conditions
+    is_plain = is_alone and not conditions.spec.link_faults and not conditions.phrases
+    return "idle" if is_plain else section.short_title
 
 
 def _choose_measures(section: Section, is_digest: bool) -> list[Measure]:

@@ -10,7 +10,7 @@ import pandas as pd
 
 from bench.report.data.classification import Outcome, mark_outcome, mark_served, mark_unreached
 from bench.report.data.grouping import CELL_COLUMNS, CellKey, read_cells
-from bench.report.data.measures import Caveat
+from bench.report.data.measures import MESSAGES, Caveat, Measure
 from bench.report.data.results import Results, once
 from bench.report.table.cells import Cell, mark_waiting
 from bench.report.table.outcomes import (
@@ -20,8 +20,10 @@ from bench.report.table.outcomes import (
     mark_two_leaders,
     mark_uncounted,
 )
+from bench.report.table.sections import Section
 from bench.trial.cut_outcome import REPEATED_ELECTIONS, CutOutcome
 from bench.trial.execution_record import StopReason
+from bench.trial.faults.spec import FaultSpec
 from bench.trial.format_names_and_units import NOT_TESTED
 
 SAME_TERM = "same term"  # of two leaders that never overlapped
@@ -71,6 +73,8 @@ class PatternCell(NamedTuple):
         return self.mark is not None and not self.mark.is_by_design
 
 
+Cells = dict[Property, dict[str, PatternCell]]  # and by algorithm
+
 NOT_SEEN = PatternCell("–")
 UNTESTED = PatternCell(NOT_TESTED, is_tested=False)
 NOT_RUN = PatternCell("not run", is_tested=False)
@@ -83,8 +87,7 @@ class Tally(NamedTuple):
     """The valid trials of a cell, by what happened in them."""
 
     reached: int = 0  # the fault began
-    tested: int = 0  # and it lasted long enough for an election
-    timed: int = 0  # and for two leaders, which the clocks would have shown
+    timed: int = 0  # and it lasted long enough for two leaders, which the clocks would have shown
     leaderless: int = 0  # at the end, after the fault
     split: int = 0
     split_lasting: int = 0
@@ -116,7 +119,6 @@ def list_tallies(results: Results) -> dict[CellKey, Tally]:
     is_unstable |= trials["cut_outcome"] == CutOutcome.KEEPS_CHANGING
     marks = {
         "reached": is_reached,
-        "tested": is_reached & (~is_too_short | (trials["leader_changes"] > 0)),
         "timed": is_reached & ~is_too_short & ~is_cut_short & overlap.notna(),
         "leaderless": is_reached & is_leaderless,
         "split": is_split,
@@ -137,6 +139,29 @@ def list_tallies(results: Results) -> dict[CellKey, Tally]:
     return {key: Tally(**row) for key, row in read_cells(counts.join(longest)).items()}
 
 
+def measure_section(results: Results, section: Section, time: Measure) -> Cells:
+    """Return the cells of each algorithm of a section."""
+    cells: Cells = {row: {} for row in Property}
+    for key in section.keys:
+        name = key.algorithm
+        tally = list_tallies(results.whole).get(key, Tally())
+        messages = section.show(MESSAGES)[name]
+        downtime = NO_FAULT
+        if is_fault(section.conditions.spec):
+            downtime = measure_fault_tolerance(section.columns[time][name], tally)
+        cells[Property.FAULT_TOLERANCE][name] = downtime
+        cells[Property.UNIQUENESS][name] = measure_uniqueness(messages.ending, tally)
+        cells[Property.TERMINATION][name] = measure_termination(messages.ending, tally)
+        cells[Property.COST][name] = measure_cost(messages)
+    return cells
+
+
+def is_fault(fault: FaultSpec) -> bool:
+    """Return whether anything fails. To watch a cluster, or to slow all links, is no fault."""
+    hits_nodes = set(fault.node_faults) - {"observe"}
+    return bool(hits_nodes) or any(part.name != "delay" for part in fault.link_faults)
+
+
 def measure_fault_tolerance(time: Cell, tally: Tally) -> PatternCell:
     """Return the median downtime, with a mark if some trial ended without a leader."""
     if not tally.reached:
@@ -145,15 +170,13 @@ def measure_fault_tolerance(time: Cell, tally: Tally) -> PatternCell:
     if tally.leaderless:
         mark = Mark.NO_QUORUM if tally.without_quorum == tally.leaderless else Mark.NO_LEADER
     if time.has_value:
-        return PatternCell(
-            time.text, time.value, mark, tally.leaderless, time.ending.trials, tally.tested > 0
-        )
+        return PatternCell(time.text, time.value, mark, tally.leaderless, time.ending.trials)
     if mark:
         text = NO_MAJORITY if mark is Mark.NO_QUORUM else "no leader"
         return PatternCell(text, None, mark, tally.leaderless, time.ending.trials)
     if tally.guarded:
         return PatternCell("stopped", None, Mark.GUARD, tally.guarded, time.ending.trials)
-    return NOT_TIMED if tally.tested else UNTESTED
+    return NOT_TIMED
 
 
 def measure_uniqueness(ending: Ending, tally: Tally) -> PatternCell:
@@ -177,7 +200,7 @@ def measure_termination(ending: Ending, tally: Tally) -> PatternCell:
     """Count the trials without one stable leader that all live nodes follow."""
     count = tally.unfinished
     if not count:
-        return NOT_SEEN if tally.tested else UNTESTED
+        return NOT_SEEN if tally.reached else UNTESTED
     # A cause is named only if it explains all of them
     causes = {
         Mark.NO_QUORUM: tally.without_quorum,

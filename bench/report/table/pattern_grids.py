@@ -9,8 +9,16 @@ from bench.report.table.entries import TWO_LEADERS_HEAD, define_terms
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.ideas import explain_reruns
 from bench.report.table.overview import Overview
-from bench.report.table.pattern_cells import NO_MAJORITY, NOT_RUN, Mark, PatternCell, Property
-from bench.report.table.patterns import Pattern, make_pattern_chart, measure_section
+from bench.report.table.pattern_cells import (
+    NO_MAJORITY,
+    NOT_RUN,
+    Mark,
+    PatternCell,
+    Property,
+    is_fault,
+    measure_section,
+)
+from bench.report.table.patterns import Pattern, make_pattern_chart
 from bench.trial.cut_outcome import REPEATED_ELECTIONS
 from bench.trial.failure_detector import Detector
 
@@ -31,6 +39,7 @@ def list_pattern_grids(overview: Overview) -> list[Grid]:
     chart = make_pattern_chart(overview.book)
     assert chart is not None
     shown = {section.key for section in overview.scored}
+    shown |= {section.key for section in overview.idle if not is_fault(section.conditions.spec)}
     heads = [chart.time.name.lower(), TWO_LEADERS_HEAD, "unfinished", "messages"]
     grids = []
     for pattern in chart.patterns:

@@ -10,28 +10,22 @@ from typing import NamedTuple
 from bench._support.plural import pluralize
 from bench.report.data.conditions import Stage
 from bench.report.data.figure_subsets import select_simulated_loss
-from bench.report.data.measures import MESSAGES, Measure
+from bench.report.data.measures import Measure
 from bench.report.data.results import Results, once
 from bench.report.table.outcomes import TO_THE_END
 from bench.report.table.overview import Overview, make_overview
 from bench.report.table.pattern_cells import (
-    NO_FAULT,
     NOT_RUN,
+    Cells,
     PatternCell,
     Property,
-    Tally,
-    list_tallies,
-    measure_cost,
-    measure_fault_tolerance,
-    measure_termination,
-    measure_uniqueness,
+    is_fault,
+    measure_section,
 )
 from bench.report.table.sections import Section, list_sections, order_algorithms
 from bench.report.table.sheets import list_sheets
 from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import capitalize_title, fault_title, spell_number
-
-Cells = dict[Property, dict[str, PatternCell]]  # and by algorithm
 
 
 class Pattern(NamedTuple):
@@ -47,7 +41,7 @@ class Pattern(NamedTuple):
 
     @property
     def has_fault(self) -> bool:
-        return _is_fault(self.fault)
+        return is_fault(self.fault)
 
     def get(self, row: Property, name: str) -> PatternCell:
         return self.cells[row].get(name, NOT_RUN)
@@ -119,29 +113,6 @@ def format_open_headline(overview: Overview) -> str:
     sections = [section for sheet in list_sheets(book.main) for section in sheet.sections]
     sections += [pattern.section for pattern in chart.patterns]
     return overview.format_headline([*sections, *list_sections(select_simulated_loss(book))])
-
-
-def measure_section(results: Results, section: Section, time: Measure) -> Cells:
-    """Return the cells of each algorithm of a section."""
-    cells: Cells = {row: {} for row in Property}
-    for key in section.keys:
-        name = key.algorithm
-        tally = list_tallies(results.whole).get(key, Tally())
-        messages = section.show(MESSAGES)[name]
-        downtime = NO_FAULT
-        if _is_fault(section.conditions.spec):
-            downtime = measure_fault_tolerance(section.columns[time][name], tally)
-        cells[Property.FAULT_TOLERANCE][name] = downtime
-        cells[Property.UNIQUENESS][name] = measure_uniqueness(messages.ending, tally)
-        cells[Property.TERMINATION][name] = measure_termination(messages.ending, tally)
-        cells[Property.COST][name] = measure_cost(messages)
-    return cells
-
-
-def _is_fault(fault: FaultSpec) -> bool:
-    """Return whether anything fails. To watch a cluster, or to slow all links, is no fault."""
-    hits_nodes = set(fault.node_faults) - {"observe"}
-    return bool(hits_nodes) or any(part.name != "delay" for part in fault.link_faults)
 
 
 def _list_patterns(part: Results, overview: Overview, remark: str = "") -> Iterator[Pattern]:

@@ -7,9 +7,11 @@ from bench.report.data.conditions import Stage
 from bench.report.data.figure_subsets import name_settings, select_leases
 from bench.report.data.measures import (
     ELECTED,
+    IDLE_MESSAGES,
     MESSAGES,
     SHOWN_TIME,
     SPLIT_BRAIN,
+    SPURIOUS,
     SUCCEEDED,
     Measure,
 )
@@ -79,10 +81,13 @@ def list_size_rows(results: Results) -> list[AxisTable]:
 def tabulate_sweep(results: Results, x: Axis, time: Measure = SHOWN_TIME) -> list[AxisTable]:
     """Return a table for each measure that says something about a sweep, the main one first."""
     of_winners = list_winner_measures(results)
-    table = tabulate(results, [ELECTED, SPLIT_BRAIN, time, MESSAGES, *of_winners], x.name)
+    # What an idle cluster sends is a rate
+    is_idle = all(it.spec.only_watches for it in results.list_conditions())
+    traffic = IDLE_MESSAGES if is_idle else MESSAGES
+    table = tabulate(results, [ELECTED, SPLIT_BRAIN, time, traffic, *of_winners], x.name)
     panels = [panel for panel in drop_single_values(table).panels if panel.has_values]
     # What is left is the time, whose measure depends on each panel's fault
-    named = {it: list[Panel]() for it in (ELECTED, SPLIT_BRAIN, MESSAGES, *of_winners)}
+    named = {it: list[Panel]() for it in (ELECTED, SPLIT_BRAIN, traffic, *of_winners)}
     times = list[Panel]()
     for panel in panels:
         named.get(panel.measure, times).append(panel)
@@ -94,6 +99,8 @@ def tabulate_sweep(results: Results, x: Axis, time: Measure = SHOWN_TIME) -> lis
     if not any(point.cell.value > 0 for panel in split for point in panel.points):
         split = []
     costs = sorted([times, messages], key=lambda own: all(panel.is_flat for panel in own))
+    if is_idle and not any(panel.measure is SPURIOUS and _varies(panel) for panel in times):
+        costs = [messages, times]
     if winners:
         costs = [messages, *winners, times]
     # Split brain answers a sweep only if the axis changes it

@@ -53,6 +53,10 @@ def tabulate_simulation(overview: Overview) -> SimulationTable:
             shown.append(largest)
             messages = list_values(largest, MESSAGES, baseline)
             add(f"Among {pluralize(largest.n, 'node')}", {"messages": messages})
+    for section in overview.idle:
+        shown.append(section)
+        idle = overview.groups[section.key]
+        add(idle.title, idle.columns)
     for pattern in chart.patterns:
         section = pattern.section
         if all(section.key != it.key for it in firsts):

@@ -163,7 +163,7 @@ def _read_failures(tally: Tally) -> Record:
 def _explain(section: Section, name: str, tally: Tally) -> Iterator[str]:
     """Say why values of a cell are missing, or cannot be compared."""
     messages, latency, time = (section.show(it)[name] for it in (MESSAGES, LATENCY, section.time))
-    if not tally.tested:
+    if not tally.reached:
         yield f"{Outcome.NOT_TESTED.value}: {MEANINGS[Outcome.NOT_TESTED]}"
     elif math.isnan(_read_overlap(tally)):
         yield f"two leaders: {Outcome.NOT_TESTED.value}, since {MEANINGS[Outcome.NOT_TESTED]}"

@@ -200,6 +200,13 @@ class FaultSpec:
         """Return whether it watches a cluster after its first election."""
         return self.names[:1] == ("none",) and not self.is_none
 
+    @cached_property
+    def only_watches(self) -> bool:
+        """Return whether it keeps a cluster running in which no node fails, on any links."""
+        others = [part for part in self.parts if not part.is_steady]
+        is_timed = any("for" in part.parameters for part in others)
+        return is_timed and all(part.name in ("none", "observe") for part in others)
+
     @property
     def is_leader_crash(self) -> bool:
         """Return whether the settled leader crashes, and nothing else happens."""
@@ -234,6 +241,18 @@ class FaultSpec:
         """Return whether it cuts links and heals them, so that the nodes run on."""
         cuts = any(isinstance(action, Cut) for action in self.actions)
         return cuts and "power-loss" not in self.names
+
+    @cached_property
+    def isolates_leader(self) -> bool:
+        """Return whether it cuts all links of the leader once, and does nothing else to a node."""
+        if len(self.actions) != 1 or any("flap" in part.parameters for part in self.parts):
+            return False
+        (action,) = self.actions
+        if not (isinstance(action, Cut) and self.partitions and _hits_leader(action)):
+            return False
+        *followers, leader = POSITIONS
+        own = {link for it in followers for link in ((leader, it), (it, leader))}
+        return _list_cut_links(action) == own
 
     @cached_property
     def impairs_links(self) -> bool:
@@ -348,15 +367,19 @@ def _hits_leader(action: Action) -> bool:
     return bool({LEADER, ALL}.intersection(words)) if words else action.includes_leader
 
 
+def _list_cut_links(cut: Cut) -> set[tuple[int, int]]:
+    """Return the source and the target of each link that a cut takes down among `POSITIONS`."""
+    return set(list_links(resolve_links(cut, Roles(POSITIONS, POSITIONS, POSITIONS[-1]))))
+
+
 def _disables(action: Action) -> bool:
     """Return whether an action stops its target, or lets its messages reach only a minority."""
     if not isinstance(action, Cut):
         return isinstance(action, Crash | Leave | Pause)
     if _list_named(action):
         return True
-    target = POSITIONS[-1]
-    down = list_links(resolve_links(action, Roles(POSITIONS, POSITIONS, target)))
-    reached = [target]
+    down = _list_cut_links(action)
+    reached = [POSITIONS[-1]]
     # The list grows, since others may pass a message on
     for source in reached:
         others = set(POSITIONS).difference(reached)

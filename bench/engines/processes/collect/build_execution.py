@@ -291,7 +291,7 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
     under_way = sum(sent.values()) + duplicated - dropped
     deliveries = match_messages(observation, under_way, total[shm.RECEIVED], detects)
     idle_traffic = {}
-    if detects and scenario.is_undisturbed:
+    if detects and scenario.measures_idle_traffic:
         idle_traffic = measure_idle_traffic(observation, detector_kinds)
     return Execution(
         initiators=observation.initiators,

@@ -7,7 +7,7 @@ from bench.trial.idle_traffic import IdleTraffic
 
 
 def measure_idle_traffic(observation: Observation, detector_kinds: set[int]) -> dict[str, float]:
-    """Return the columns of `IdleTraffic.measure` for a fault-free trial."""
+    """Return the columns of `IdleTraffic.measure` for a trial in which no node fails."""
     logs = [list(records_of(state)) for state in observation.nodes]
     elections = [record.time for log in logs for record in log if record.what == ELECT]
     if not elections:

@@ -1,0 +1,43 @@
+"""Say in words what happened while the leader was isolated, by the cells of that failure pattern."""
+
+from bench.report.data.results import Results
+from bench.report.table.entries import Entries
+from bench.report.table.grids import Entry, Tone
+from bench.report.table.outcomes import Outcome
+from bench.report.table.pattern_cells import PatternCell, Property, measure_section
+from bench.report.table.sections import Section, list_sections
+
+
+def list_isolations(results: Results) -> list[Section]:
+    """List the sections that isolate the leader: first the longest on the least disturbed links."""
+
+    def order(section: Section) -> tuple[int, float]:
+        fault = section.conditions.spec
+        return len(fault.link_faults), -fault.interruption_s
+
+    sections = [it for it in list_sections(results) if it.conditions.spec.isolates_leader]
+    return sorted(sections, key=order)
+
+
+def list_outcomes(results: Results, section: Section) -> Entries:
+    """Return the outcome of each algorithm, with the longest time that it had two leaders."""
+    cells = measure_section(results, section, section.time)
+    overlaps = cells[Property.UNIQUENESS].items()
+    return {name: _format_outcome(it, cells[Property.TERMINATION][name]) for name, it in overlaps}
+
+
+def _format_outcome(overlap: PatternCell, unfinished: PatternCell) -> Entry:
+    lines = []
+    if overlap.mark:
+        outcome = Outcome.SPLIT_BRAIN if overlap.is_failure else Outcome.STALE_LEADER
+        unit = "" if overlap.length is None else " ms"
+        lines.append(f"{outcome.value}, {overlap.text}{unit}")
+        if overlap.marked < overlap.trials:
+            lines.append(f"in {overlap.marked:,} of {overlap.trials:,}")
+    if unfinished.mark:
+        lines.append(f"unfinished in {unfinished.text}")
+    if not lines:
+        return Entry(Outcome.ONE_LEADER.value if overlap.is_tested else overlap.text)
+    first, *others = lines
+    tone = Tone.FAILURE if overlap.is_failure or unfinished.is_failure else Tone.PLAIN
+    return Entry(first, tone, "\n".join(others))
