@@ -154,6 +154,13 @@ def idle(run: Results) -> Results:
     return plotted.select(pd.Series(is_kept, plotted.trials.index))
 
 
+def idle_alone(run: Results) -> Results:
+    """Select the idle traffic if the run asks for nothing else, at several sizes."""
+    part = idle(run)
+    has_sizes = part.trials["n"].nunique() > 1
+    return part if has_sizes and _only_watches(run.textbook.plotted) else _nothing(run)
+
+
 def cuts(run: Results) -> Results:
     return run.cuts
 
@@ -230,6 +237,11 @@ def is_no_sweep_at_one_size(part: Results) -> bool:
     return part.trials["n"].nunique() > 1 or not find_axes(part.whole.main).sweeps
 
 
+def counts_elections(part: Results) -> bool:
+    """Return whether its messages by size answer the run. Those of an idle cluster are a rate."""
+    return is_no_sweep_at_one_size(part) and not _only_watches(part)
+
+
 def is_whole_run(part: Results) -> bool:
     """Return whether the run has no other size and no other pattern."""
     return len(part.main.trials) == len(part.whole.main.trials)
@@ -269,6 +281,10 @@ def times_of_all_initiators(panels: list[Panel]) -> list[Panel]:
 
 
 # -- their parts ---------------------------------------------------------------------------------
+
+
+def _only_watches(part: Results) -> bool:
+    return all(it.spec.only_watches for it in part.list_conditions())
 
 
 def _choose_scored(panels: list[Panel]) -> list[Panel]:

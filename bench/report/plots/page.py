@@ -38,6 +38,12 @@ from bench.report.table.questions import MAX_SIZE_ROWS, select_sweep
 by_size = partial(
     FigureSpec, place=Place.OPENING, when=filters.is_no_sweep_at_one_size, otherwise=Place.GROWTH
 )
+idle_traffic = partial(
+    FigureSpec,
+    "idle_traffic_by_n",
+    measures=[measures.IDLE_MESSAGES, measures.IDLE_BYTES],
+    caption="What the whole cluster sends while it has a leader and nothing fails.",
+)
 
 
 def list_winner_figures(part: Results) -> Iterator[FigureSpec]:
@@ -94,9 +100,11 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         "messages_by_n",
         filters.elections_of_all_detectors,
         [MESSAGES],
+        when=filters.counts_elections,
         replaced_by="patterns_by_n",
         panels=filters.first_elections,
     ),
+    idle_traffic(filters.idle_alone, place=Place.OPENING),
     FigureFamily(filters.elections_of_all_detectors, list_winner_figures),
     by_size(
         "latency_by_n",
@@ -240,14 +248,7 @@ FIGURES: list[FigureSpec | FigureFamily] = [
         caption="Bytes are the payload of a whole election, without heartbeats. CPU time is that "
         "of one node.",
     ),
-    FigureSpec(
-        "idle_traffic_by_n",
-        filters.idle,
-        [measures.IDLE_MESSAGES, measures.IDLE_BYTES],
-        place=Place.RESOURCES,
-        when=filters.has_all_algorithms,
-        caption="What the whole cluster sends while it has a leader and nothing fails.",
-    ),
+    idle_traffic(filters.idle, place=Place.RESOURCES, when=filters.has_all_algorithms),
     # -- only with `report --figures` ------------------------------------------------------------
     FigureSpec(
         "downtime_by_share",

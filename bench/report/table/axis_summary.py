@@ -52,12 +52,18 @@ class AxisSummary(NamedTuple):
 
 @once
 def summarise_sweep(results: Results, is_brief: bool = False) -> AxisSummary:
-    """Summarise the main sweep of a whole run; briefly, in one measure and without intervals."""
+    """Summarise the main sweep of a whole run; briefly, without intervals.
+
+    A brief summary has one measure, and the traffic of any idle cluster.
+    """
     tables = list_sweep_tables(results)
     if not tables:
         return AxisSummary()
-    tables = _lead_with_answer(tables)[: 1 if is_brief else None]
+    tables = _lead_with_answer(tables)
     panels = [panel for table in tables for panel in table.panels]
+    if is_brief:
+        idle = [it for table in tables[1:] for it in table.panels if it.measure is IDLE_MESSAGES]
+        panels = [*tables[0].panels, *idle]
     shown = tables[0].keep(panels[:MAX_GRIDS]).with_mean_messages()
     notes = [*describe_omissions(shown), *describe_caveats(shown)]
     if len(panels) > MAX_GRIDS:
@@ -114,7 +120,7 @@ def list_size_grids(sheet: Sheet) -> list[Grid]:
         if growth := sheet.list_growth(row.sections[-1]):
             orders = [Entry(growth.get(curve.name, "")) for curve in row.panels[0].curves]
             messages.columns.append(GridColumn("", "Growth", orders))
-        grids += [messages, time]
+        grids += [time] if row.panels[0].is_idle else [messages, time]
     return [*grids, *_list_idle_grids(sheet.results)]
 
 

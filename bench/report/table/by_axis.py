@@ -108,6 +108,11 @@ class Panel(NamedTuple):
         return self.x.is_numeric and len(self.x_values) > 1 and not self.is_distribution
 
     @property
+    def is_idle(self) -> bool:
+        """Return whether its trials only watched a cluster, in which no node failed."""
+        return all(section.conditions.spec.only_watches for section in self.sections)
+
+    @property
     def has_legend(self) -> bool:
         """Return whether its curves need a legend. Otherwise it is a dot plot with named rows."""
         return self.has_lines or self.is_distribution

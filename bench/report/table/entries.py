@@ -18,7 +18,7 @@ NO_VALUE = "—"
 NOT_RUN = Entry("not run", Tone.NOTE)
 LATENCY_TERM = "Election latency: from the start of an election until all nodes know the leader."
 TWO_LEADERS_HEAD = "two leaders in total, worst trial"
-IDLE_HEAD = "messages a second"
+IDLE_HEAD = "messages/s"
 ISOLATED_HEAD = "worst trial"
 # What the headings of columns mean
 TERMS = {
@@ -27,7 +27,7 @@ TERMS = {
     "downtime": "Downtime: the time without a leader that a majority of {voters} follows{others}.",
     "failover": "Failover: from the fault until another node leads.",
     "suspicions": "Suspicions: the failure detector's messages, other than its heartbeats.",
-    IDLE_HEAD: "Idle: the heartbeats of all nodes while nothing fails, from the algorithm or its "
+    IDLE_HEAD: "Idle: the heartbeats of all nodes while no node fails, from the algorithm or its "
     "detector.",
     TWO_LEADERS_HEAD: "“–”: {unseen}.",
     "unfinished": "Unfinished: the trials without one stable leader that all live nodes follow.",

@@ -99,7 +99,7 @@ def _describe_idle_traffic(book: Results) -> Iterator[str]:
     clauses = []
     if rates:
         nodes = pluralize(section.n, "node")
-        clauses.append(f"{_format_ends(labels, rates)} a second among {nodes}")
+        clauses.append(f"{_format_ends(labels, rates, ' a second')} among {nodes}")
     if others := [label for name, label in labels.items() if name not in rates]:
         clauses.append(f"no heartbeats were measured for {name_some(others)}")
     yield f"{capitalize_title(section.short_title)}: {'; '.join(clauses)}."

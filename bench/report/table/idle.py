@@ -8,6 +8,7 @@ from bench.report.data.statistic import MEDIAN
 from bench.report.table.cells import Cell, list_cells
 from bench.report.table.entries import NO_VALUE, Entries, format_tooltip
 from bench.report.table.grids import Entry
+from bench.report.table.pattern_cells import is_fault
 from bench.report.table.sections import Column, Section, list_sections
 from bench.trial.failure_detector import read_detector_parameters
 from bench.trial.format_names_and_units import format_setting
@@ -44,7 +45,8 @@ def _format_rate(cell: Cell) -> Entry:
 
 def explain_delta(results: Results, section: Section) -> Iterator[str]:
     """Yield how to trade the traffic for downtime, if δ sets all heartbeats and timeouts."""
-    if not all(cell.has_value for cell in measure_traffic(results, section).values()):
+    has_rates = all(cell.has_value for cell in measure_traffic(results, section).values())
+    if is_fault(section.conditions.spec) or not has_rates:
         return
     trials = results.trials
     values = list[str]()

@@ -1,4 +1,4 @@
-"""Say in words what happened while the leader was isolated, by the cells of that failure pattern."""
+"""Say what happened while the leader was isolated, from the cells of that failure pattern."""
 
 from bench.report.data.results import Results
 from bench.report.table.entries import Entries

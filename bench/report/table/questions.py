@@ -8,10 +8,10 @@ from bench.report.data.figure_subsets import name_settings, select_leases
 from bench.report.data.measures import (
     ELECTED,
     IDLE_MESSAGES,
+    LATENCY,
     MESSAGES,
     SHOWN_TIME,
     SPLIT_BRAIN,
-    SPURIOUS,
     SUCCEEDED,
     Measure,
 )
@@ -81,13 +81,13 @@ def list_size_rows(results: Results) -> list[AxisTable]:
 def tabulate_sweep(results: Results, x: Axis, time: Measure = SHOWN_TIME) -> list[AxisTable]:
     """Return a table for each measure that says something about a sweep, the main one first."""
     of_winners = list_winner_measures(results)
-    # What an idle cluster sends is a rate
-    is_idle = all(it.spec.only_watches for it in results.list_conditions())
-    traffic = IDLE_MESSAGES if is_idle else MESSAGES
-    table = tabulate(results, [ELECTED, SPLIT_BRAIN, time, traffic, *of_winners], x.name)
+    table = tabulate(results, [ELECTED, SPLIT_BRAIN, time, MESSAGES, *of_winners], x.name)
     panels = [panel for panel in drop_single_values(table).panels if panel.has_values]
+    if idle := _tabulate_idle(results, x):
+        # Those of an idle cluster are its first election's, which it does not ask about
+        panels = [it for it in panels if not (it.is_idle and it.measure in (MESSAGES, LATENCY))]
     # What is left is the time, whose measure depends on each panel's fault
-    named = {it: list[Panel]() for it in (ELECTED, SPLIT_BRAIN, traffic, *of_winners)}
+    named = {it: list[Panel]() for it in (ELECTED, SPLIT_BRAIN, MESSAGES, *of_winners)}
     times = list[Panel]()
     for panel in panels:
         named.get(panel.measure, times).append(panel)
@@ -99,13 +99,21 @@ def tabulate_sweep(results: Results, x: Axis, time: Measure = SHOWN_TIME) -> lis
     if not any(point.cell.value > 0 for panel in split for point in panel.points):
         split = []
     costs = sorted([times, messages], key=lambda own: all(panel.is_flat for panel in own))
-    if is_idle and not any(panel.measure is SPURIOUS and _varies(panel) for panel in times):
-        costs = [messages, times]
     if winners:
         costs = [messages, *winners, times]
+    # The idle traffic is the price of a short time, so it follows that unless the time is constant
+    costs.insert(any(map(_varies, times)), idle)
     # Split brain answers a sweep only if the axis changes it
     ordered = [split, *costs] if any(map(_varies, split)) else [*costs, split]
     return [table.keep(own) for own in (elected, *ordered) if own]
+
+
+def _tabulate_idle(results: Results, x: Axis) -> list[Panel]:
+    """Return the traffic of the clusters that were only watched."""
+    if not any(it.spec.only_watches for it in results.list_conditions()):
+        return []
+    table = drop_single_values(tabulate(results, [IDLE_MESSAGES], x.name))
+    return [panel for panel in table.panels if panel.is_idle and panel.has_values]
 
 
 def _varies(panel: Panel) -> bool:
