@@ -100,18 +100,20 @@ def check_bars(page: Any) -> list[str]:
 
 
 def check_colours(page: Any) -> list[str]:
-    """Check the values of all tables. In the open one, the text tells a failure: it counts more than 0 trials."""
+    """Check the values of all tables. In the open one, the text tells a failure: split brain, or some trials."""
     wrong = [it for it in select(page, ".results td", COLOURS) if it["isShaded"] or it["hasColour"] != it["isFailure"]]
     for cell in select(page, "#overview td", COLOURS):
         has_failed = " of " in cell["text"] and not cell["text"].startswith("0 of") and "stale" not in cell["text"]
-        if cell["hasColour"] != has_failed:
+        if cell["hasColour"] != (has_failed or "split brain" in cell["text"]):
             wrong.append(cell)
     return [cell["text"] for cell in wrong]
 
 
 def check_fit(page: Any) -> list[str]:
     overflowing = select(page, "html, #overview :is(.wide, th, td)", OVERFLOWING)
-    return overflowing + select(page, "#overview td:not(:has(small))", WRAPPED)
+    # The time of an outcome may stand below it
+    wrapped = select(page, "#overview td:not(:has(small))", WRAPPED)
+    return overflowing + [text for text in wrapped if not text.startswith(("split brain,", "stale leader,"))]
 
 
 def check_headings(page: Any) -> list[str]:
@@ -149,8 +151,8 @@ def test_only_a_failure_has_a_colour_in_a_table(page: Any) -> None:
 def test_the_overview_fits(tab: Any, reports: dict[str, Path], screen: str) -> None:
     page = open_page(tab, reports["small_bench"], screen)
     heads = [" ".join(text.split()) for text in texts(page, "#overview thead th:visible") if text]
-    groups = ["5 nodes", "First election, one node starts", "First election, all nodes start", "Leader crash"]
-    assert heads == [*groups, "messages", "messages", "election latency", "downtime"]
+    groups = ["5 nodes", "First election, all nodes start", "Leader crash", "Idle", "Leader isolated"]
+    assert heads == [*groups, "messages", "election latency", "downtime", "messages/s", "for 1 s, worst trial"]
     assert check_fit(page) + check_headings(page) + check_legibility(page) == []
 
 

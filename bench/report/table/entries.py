@@ -19,7 +19,6 @@ NOT_RUN = Entry("not run", Tone.NOTE)
 LATENCY_TERM = "Election latency: from the start of an election until all nodes know the leader."
 TWO_LEADERS_HEAD = "two leaders in total, worst trial"
 IDLE_HEAD = "messages/s"
-ISOLATED_HEAD = "worst trial"
 # What the headings of columns mean
 TERMS = {
     "latency": LATENCY_TERM,

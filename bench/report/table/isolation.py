@@ -19,6 +19,12 @@ def list_isolations(results: Results) -> list[Section]:
     return sorted(sections, key=order)
 
 
+def split_heading(section: Section) -> tuple[str, str]:
+    """Return both lines of the heading, as in `leader isolated` and `for 1 s, worst trial`."""
+    title, has_length, length = section.short_title.partition(" for ")
+    return title, f"for {length}, worst trial" if has_length else "worst trial"
+
+
 def list_outcomes(results: Results, section: Section) -> Entries:
     """Return the outcome of each algorithm, with the longest time that it had two leaders."""
     cells = measure_section(results, section, section.time)

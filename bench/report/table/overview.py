@@ -14,7 +14,6 @@ from bench.report.table.caveats import list_caveats, name_those
 from bench.report.table.condition_phrases import describe_overlays, format_headline
 from bench.report.table.entries import (
     IDLE_HEAD,
-    ISOLATED_HEAD,
     Entries,
     ListEntries,
     define_terms,
@@ -32,7 +31,7 @@ from bench.report.table.ideas import (
     mark_rerun,
 )
 from bench.report.table.idle import explain_delta, list_idle_sections, list_traffic
-from bench.report.table.isolation import list_isolations, list_outcomes
+from bench.report.table.isolation import list_isolations, list_outcomes, split_heading
 from bench.report.table.sections import Column, Section
 from bench.report.table.sheets import Sheet, default_sheet, list_sheets
 from bench.trial.format_names_and_units import capitalize_title, format_trial_counts, name_some
@@ -145,7 +144,7 @@ def make_overview(book: Results) -> Overview | None:
     for section in idle:
         add(section, _title_idle(section, len(idle) == 1), IDLE_HEAD, list_traffic)
     for section in isolated:
-        add(section, section.short_title, ISOLATED_HEAD, list_outcomes)
+        add(section, *split_heading(section), list_outcomes)
 
     names = sheet.list_algorithms([*sheet.sections, *idle, *isolated])
     if is_digest:

@@ -19,9 +19,10 @@ from bench.report.data.axes import Value, find_axes
 from bench.report.data.condition_columns import CONDITIONS
 from bench.report.data.figure_subsets import name_settings
 from bench.report.data.grouping import CellKey
-from bench.report.data.measures import DOWNTIME, FAILOVER, LATENCY, MESSAGES, Caveat
+from bench.report.data.measures import DOWNTIME, FAILOVER, IDLE_MESSAGES, LATENCY, MESSAGES, Caveat
 from bench.report.data.results import Results
-from bench.report.table.cells import Cell
+from bench.report.data.statistic import MEDIAN
+from bench.report.table.cells import Cell, list_cells
 from bench.report.table.outcomes import MEANINGS, Outcome
 from bench.report.table.pattern_cells import Tally, list_tallies
 from bench.report.table.sections import Section, list_sections
@@ -105,6 +106,7 @@ def _list_records(part: Results) -> Iterator[Record]:
     if part.trials.empty:
         return
     patterns = _name_patterns(part)
+    rates = list_cells(part, IDLE_MESSAGES, MEDIAN)
     # The parts of the page in their order, with the plotted cells first
     for section in sorted(list_sections(part), key=lambda it: it.key[0] not in part.main.faults):
         for key in section.keys:
@@ -114,6 +116,7 @@ def _list_records(part: Results) -> Iterator[Record]:
                 **dict(zip(KEY, names, strict=True)),
                 **_read_measures(section, key.algorithm),
                 **_read_failures(tally),
+                "idle_messages_s": _scale(rates[key]),
                 "note": "; ".join(_explain(section, key.algorithm, tally)),
                 **_read_conditions(part, key),
             }

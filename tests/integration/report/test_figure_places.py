@@ -153,6 +153,13 @@ def test_one_entry_puts_bytes_by_failure_pattern_on_the_page(tmp_path, monkeypat
     assert re.findall("111|222|333|444|paused|halves", texts) == ["111", "222", "paused", "333", "444", "halves"]
 
 
+def test_an_idle_run_opens_with_its_traffic(tmp_path):
+    rates = {"idle_messages_s": [100.0, 180.0], "idle_bytes_s": [1.0, 2.0]}
+    run = run_of(tmp_path / "run", trials(fault="none:for=1s", n=[3, 5], **rates))
+    above, _ = build_report(run).read_text().split('<section id="folds"')
+    assert read_figures(above).keys() & {"idle_traffic_by_n", "messages_by_n"} == {"idle_traffic_by_n"}
+
+
 def hide_labels(run):
     """Give the values of column `fault` names that say nothing, and that sort the other way round."""
     labels = sorted(run.trials["fault"].unique(), reverse=True)
@@ -166,6 +173,7 @@ def test_no_filter_reads_a_label(tmp_path, small_bench, star):
     runs = [*map(load_results, [*stored, projected_run(tmp_path / "projected")]), star]
     runs.append(read(tmp_path / "loss", lossy()))
     runs.append(run_of(tmp_path / "delays", trials(fault=["none", "delay:1ms", "delay:5ms"])))
+    runs.append(run_of(tmp_path / "idle", trials(fault="none:for=1s", n=[3, 5], idle_messages_s=1.0)))
     cascades = [f"cascade:{count}" for count in range(1, 8)]
     runs.append(run_of(tmp_path / "sweep", trials(fault=cascades), trials(fault=cascades, n=9)))
     pairs = [(run, hide_labels(run)) for run in runs]

@@ -378,7 +378,8 @@ def check_latex_by_size(results, said):
     for table in said.main_tables:
         for row, head, text in table.algorithm_cells:
             label = escape_latex(row)
-            if table.is_overview and not head.endswith("messages"):  # of which a paper has the median
+            # A paper has the median of the messages and of two leaders, and no idle traffic
+            if table.is_overview and not head.endswith(("messages", "messages/s", "worst trial")):
                 overview.update((label, fact) for fact in list_facts([text]))
             elif head in ("downtime", "failover") and text != "not tested":
                 patterns.update((label, fact) for fact in list_facts([text]))
@@ -422,6 +423,19 @@ def count_latex_bold(rows):
     return Counter((label, number(unbold(it))) for label, cells in rows for it in cells if it.startswith(r"\textbf"))
 
 
+def check_isolation(results, said):
+    """The overview gives an isolated leader the outcome and the time of its failure pattern."""
+    for overview in (it for it in said.tables if it.is_overview):
+        for row, head, text in (it for it in overview.algorithm_cells if it[1].endswith("worst trial")):
+            title = head.replace(": for", " for").removesuffix(", worst trial")
+            (table,) = (it for it in said.tables if it.title == f"{title}, {overview.title}")
+            (overlap,) = (it for own, of, it in table.algorithm_cells if own == row and of.startswith("two leaders"))
+            if found := re.match(r"(.*), (split brain|stale leader) in", overlap):
+                assert text.startswith(f"{found[2]}, {found[1]}")
+            elif not text.startswith("unfinished"):
+                assert text == {"–": "one leader"}.get(overlap, overlap)
+
+
 CHECKS = (check_terminal, check_notebook, check_latex, check_page)
 
 
@@ -430,6 +444,17 @@ def test_all_outputs_say_the_same(tmp_path, seed):
     results = write_random_run(tmp_path / "run", seed)
     said = Markdown(results)
     for check in CHECKS:
+        check(results, said)
+
+
+def test_all_outputs_say_the_same_of_an_idle_cluster_and_an_isolated_leader(tmp_path):
+    faults = "none,leader-crash,none:for=1s,partition:leader-alone,for=1s"
+    options = {"algorithms": "bully,raft,paxos", "nodes": 5, "trials": 5, "seed": 1, "engine": "simulate"}
+    results = api.run(profile="default", faults=faults, **options, out=tmp_path / "run")
+    said = Markdown(results)
+    assert said.tables[0].heads[-2:] == ["Idle: messages/s", "Leader isolated: for 1 s, worst trial"]
+    assert [row[-1].partition(",")[0] for row in said.tables[0].rows] == ["split brain", "one leader", "stale leader"]
+    for check in (*CHECKS, check_isolation):
         check(results, said)
 
 

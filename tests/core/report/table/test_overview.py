@@ -54,13 +54,16 @@ def test_a_row_of_make_bench_follows_from_its_trials(results, name, label):
     measured = own[own["engine"] == "processes"]
     first = measured.query("fault_spec == 'none' and starts == 'all'")
     crash = measured.query("fault_spec == 'leader-crash'")
-    alone = measured.query("fault_spec == 'none' and starts != 'all'")
+    idle = measured.query("fault_spec == 'none:for=2s'")
+    overlap = measured.loc[measured["fault_spec"] == ISOLATED["fault"], "overlap_s"].max()
+    outcome = "one leader" if name == "raft" else f"split brain, {1e3 * overlap:.0f} ms"
     latency = first["elect_s"] + first["agree_s"]
     assert read_row(make_overview(results.textbook).grid, label) == {
-        "First election, one node starts: messages": f"{alone['messages'].mean():.3g}",
         "First election, all nodes start: messages": f"{first['messages'].mean():.3g}",
         "First election, all nodes start: election latency": f"{1e3 * latency.median():.0f} ms",
         "Leader crash: downtime": f"{1e3 * crash['downtime_s'].median():.0f} ms",
+        "Idle: messages/s": f"{idle['idle_messages_s'].median():.0f}",
+        "Leader isolated: for 1 s, worst trial": outcome,
     }
 
 
@@ -73,6 +76,13 @@ def test_the_marks_of_make_bench_follow_from_its_trials(results, name):
         own = cells.get_group((name, 5, fault, engine))
         assert patterns[fault].get(Property.UNIQUENESS, name).marked == (own["overlap_s"] > 0).sum()
         assert patterns[fault].get(Property.TERMINATION, name).marked == (own["verdict"] != "elected").sum()
+
+
+def test_a_digest_keeps_one_initiator_if_the_run_has_no_other(results):
+    trials = results.trials
+    overview = make_overview(results.select((trials["fault_spec"] != "none") | (trials["starts"] != "all")).textbook)
+    assert overview.is_digest
+    assert overview.grid.columns[0].title == "First election, one node starts: messages"
 
 
 def test_a_row_has_the_idea_of_its_algorithm(results):

@@ -117,7 +117,7 @@ def test_the_summary_of_make_bench_has_the_main_columns_and_four_topics(small_be
         "Termination",
     ]
     (heads,) = (row.split() for row in rows if row.startswith("5 nodes"))
-    assert heads == ["5", "nodes", "messages", "messages", "election", "latency", "downtime"]
+    assert " ".join(heads) == "5 nodes messages election latency downtime messages/s for 1 s, worst trial"
     assert sum(row.startswith("Raft  ") for row in rows) == 1
     assert {"Election latency", "Downtime"} <= {row.partition(": ")[0] for row in str(table.caption).splitlines()}
 

@@ -1,0 +1,144 @@
+"""A cluster that is only watched is reported by its traffic a second, and by its spurious elections."""
+
+import pytest
+
+from bench import api
+from bench.report.compare.paired_cells import overlay_runs
+from bench.report.data.load import load_results
+from bench.report.table.findings import list_findings
+from bench.report.table.grids import Entry, Grid
+from bench.report.table.overview import make_overview
+from bench.report.text.summary_csv import tabulate_summary
+from bench.report.text.text_blocks import list_blocks
+from bench.runs.options.profiles import read_profile
+from bench.runs.options.settings import choose_settings
+from tests.helpers.written_reports import CRASH, say
+from tests.helpers.written_runs import FAILED, run_of, served, trials
+
+pytestmark = pytest.mark.usefixtures("no_figures")
+IDLE = {"fault": "none:for=2s", "idle_messages_s": 100.0}
+
+
+def simulate(folder, faults, **options):
+    usual = {"algorithms": "bully,raft", "nodes": 5, "trials": 3, "seed": 1, "engine": "simulate"}
+    return api.run(profile="default", **usual | options, faults=faults, out=folder / "run")
+
+
+def read_rates(run):
+    (column,) = (it for it in make_overview(run.textbook).grid.columns if it.head == "messages/s")
+    return [entry.lines for entry in column.entries]
+
+
+def read_grids(run):
+    grids = [block for block in list_blocks(run, is_brief=True) if isinstance(block, Grid)]
+    return {grid.title.partition(":")[0]: [[it.text for it in row] for _, row in grid.rows] for grid in grids}
+
+
+def mentions_delta(run):
+    return any(note.startswith("--delta") for note in make_overview(run.textbook).notes)
+
+
+@pytest.mark.parametrize(
+    "fault",
+    ["none:for=2s", "observe:for=2s", "observe:for=220ms", "delay:5ms+none:for=1s", "observe:for=1s+loss:0.00001"],
+)
+def test_each_way_to_watch_a_cluster_gives_its_heartbeats(tmp_path, fault):
+    # In each of 20 periods a second, the detector sends 2n - 1 messages, and Raft 2(n - 1)
+    run = simulate(tmp_path, fault)
+    assert read_rates(run) == [["180"], ["160"]]
+    _, said = dict(list_findings(run.textbook))["Messages"].rsplit(": ", 1)
+    assert said == "160 a second (Raft) to 180 a second (Bully) among 5 nodes."
+    assert list(tabulate_summary(run)["idle_messages_s"]) == [180, 160]
+
+
+@pytest.mark.parametrize(
+    ("fault", "detector", "why"),
+    [("none:for=60ms", "heartbeat", "not measured"), ("none:for=1s", "perfect", "no heartbeats")],
+)
+def test_a_rate_that_was_not_measured_is_not_given(tmp_path, fault, detector, why):
+    run = simulate(tmp_path, fault, detector=detector)
+    assert read_rates(run) == [["—", why], ["160"]]
+    assert not mentions_delta(run)
+
+
+def test_the_sizes_of_an_idle_cluster_have_rates_and_no_counts(tmp_path):
+    grids = read_grids(simulate(tmp_path, "observe:for=1s", nodes="5,8"))
+    assert grids["Idle messages (per second)"] == [["180", "300"], ["160", "280"]]
+    assert "Mean messages" not in grids
+
+
+def test_delta_trades_idle_traffic_for_downtime(tmp_path):
+    grids = read_grids(simulate(tmp_path, "none:for=2s,leader-crash", delta="25ms,50ms"))
+    assert [*grids] == ["Downtime (ms) by δ", "Idle messages (per second) by δ"]
+    assert grids["Idle messages (per second) by δ"] == [["360", "180"], ["320", "160"]]
+    assert all(int(lower) < int(higher) for lower, higher in grids["Downtime (ms) by δ"])
+
+
+@pytest.mark.parametrize(
+    ("options", "is_scaled"),
+    [
+        ({}, True),
+        ({"param": "raft.timeout=6"}, True),
+        ({"param": "raft.timeout=300ms"}, False),
+        ({"detector": "heartbeat:period=50ms"}, False),
+        ({"param": "heartbeat.timeout=300ms"}, False),
+    ],
+)
+def test_delta_is_named_only_if_it_scales_every_timeout(tmp_path, options, is_scaled):
+    assert mentions_delta(simulate(tmp_path, "none:for=1s", trials=1, **options)) == is_scaled
+
+
+def test_an_idle_cluster_of_another_size_says_so(tmp_path):
+    run = run_of(tmp_path / "run", trials(**CRASH), trials(n=5, **IDLE))
+    assert make_overview(run.textbook).grid.columns[-1].title == "Idle, 5 nodes: messages/s"
+
+
+def test_a_rate_stands_above_that_of_an_older_run(tmp_path):
+    older = run_of(tmp_path / "old", trials(["bully", "ring"], **IDLE))
+    newer = run_of(tmp_path / "new", trials(["bully", "ring"], **IDLE | {"idle_messages_s": [100.0, 200.0]}))
+    assert read_rates(overlay_runs(newer, older)) == [["100"], ["200", "was 100"]]
+
+
+@pytest.mark.parametrize("profile", ["default", "quick"])
+def test_the_profiles_watch_each_algorithm_for_the_tables_alone(profile):
+    (grid,) = (it for it in choose_settings({}, profile).grids if "none:for=2s" in it.faults)
+    assert (list(grid.algorithms), grid.nodes, grid.section) == (read_profile(profile)["algorithms"], (5,), "tables")
+
+
+def test_the_idle_trials_of_make_bench_change_nothing_else(small_bench):
+    def read(run):
+        entries = [it for it in list_blocks(run, is_brief=True) if not isinstance(it, Grid)]
+        others = [it for it in entries if not (isinstance(it, Entry) and it.text.startswith(("Idle", "--delta")))]
+        return others, [it for it in make_overview(run.textbook).grid.columns if it.group != "Idle"]
+
+    run = load_results(small_bench)
+    is_idle = run.trials["fault_spec"] == IDLE["fault"]
+    assert is_idle.any()
+    assert read(run) == read(run.select(~is_idle))
+
+
+@pytest.mark.parametrize(
+    ("columns", "ending"),
+    [
+        ({}, "had 7, and 900 ms of downtime, including the first election."),
+        ({"fault": "observe:for=2s"}, "had 7, and 900 ms of downtime."),
+        (FAILED | {"serves_at_end": False}, "had 7, and ended without a leader."),
+    ],
+)
+def test_spurious_elections_are_named_with_their_downtime(tmp_path, columns, ending):
+    own = IDLE | served([0.3, 0.9, 1.5]) | columns
+    said = say(tmp_path, trials("raft", spurious_elections=[0, 7, 2], **own), trials(spurious_elections=0, **own))
+    assert said["Stability"].endswith(f": Raft had spurious elections in 2 of 3 trials. The worst trial {ending}")
+
+
+def test_lossy_links_hide_no_spurious_election_without_them(tmp_path):
+    lossy = IDLE | served(0.5) | {"fault": "none:for=2s+loss:0.2"}
+    groups = trials(["bully", "raft"], spurious_elections=[9, 3], **lossy), trials("raft", spurious_elections=1, **IDLE)
+    plain, other = say(tmp_path, *groups)["Stability"].splitlines()
+    assert plain.startswith("Idle cluster for 2 s, 8 nodes: Raft had")
+    assert "in 2 of 2 trials. The worst trial (Bully) had 9" in other
+
+
+def test_only_a_cluster_that_was_watched_has_a_line_on_stability(tmp_path):
+    paused = CRASH | {"fault": "pause:leader,for=1s", "spurious_elections": 1}
+    assert "Stability" not in say(tmp_path, trials(**paused), trials(spurious_elections=0, **IDLE))
