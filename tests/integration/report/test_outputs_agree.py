@@ -450,10 +450,10 @@ def test_all_outputs_say_the_same(tmp_path, seed):
 def test_all_outputs_say_the_same_of_an_idle_cluster_and_an_isolated_leader(tmp_path):
     faults = "none,leader-crash,none:for=1s,partition:leader-alone,for=1s"
     options = {"algorithms": "bully,raft,paxos", "nodes": 5, "trials": 5, "seed": 1, "engine": "simulate"}
-    results = api.run(profile="default", faults=faults, **options, out=tmp_path / "run")
+    results = api.run(profile="default", faults=faults, param="raft.check_quorum=off", **options, out=tmp_path / "run")
     said = Markdown(results)
     assert said.tables[0].heads[-2:] == ["Idle: messages/s", "Leader isolated: for 1 s, worst trial"]
-    assert [row[-1].partition(",")[0] for row in said.tables[0].rows] == ["split brain", "one leader", "stale leader"]
+    assert [row[-1].partition(",")[0] for row in said.tables[0].rows] == ["split brain", "stale leader", "one leader"]
     for check in (*CHECKS, check_isolation):
         check(results, said)
 
