@@ -378,8 +378,8 @@ def check_latex_by_size(results, said):
     for table in said.main_tables:
         for row, head, text in table.algorithm_cells:
             label = escape_latex(row)
-            # A paper has the median of the messages and of two leaders, and no idle traffic
-            if table.is_overview and not head.endswith(("messages", "messages/s", "worst trial")):
+            # A paper has the median of the messages and of two leaders, and nothing that the detector sends
+            if table.is_overview and not head.endswith(("messages", "suspicions", "messages/s", "worst trial")):
                 overview.update((label, fact) for fact in list_facts([text]))
             elif head in ("downtime", "failover") and text != "not tested":
                 patterns.update((label, fact) for fact in list_facts([text]))
