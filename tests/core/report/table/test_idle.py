@@ -101,8 +101,9 @@ def test_a_rate_stands_above_that_of_an_older_run(tmp_path):
 
 @pytest.mark.parametrize("profile", ["default", "quick"])
 def test_the_profiles_watch_each_algorithm_for_the_tables_alone(profile):
-    (grid,) = (it for it in choose_settings({}, profile).grids if "none:for=2s" in it.faults)
-    assert (list(grid.algorithms), grid.nodes, grid.section) == (read_profile(profile)["algorithms"], (5,), "tables")
+    grids = [it for it in choose_settings({}, profile).grids if "none:for=2s" in it.faults]
+    assert {name for grid in grids for name in grid.algorithms} == set(read_profile(profile)["algorithms"])
+    assert {(grid.nodes, grid.section) for grid in grids} == {((5,), "tables")}
 
 
 def test_the_idle_trials_of_make_bench_change_nothing_else(small_bench):
