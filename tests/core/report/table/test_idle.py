@@ -101,7 +101,7 @@ def test_a_rate_stands_above_that_of_an_older_run(tmp_path):
 
 @pytest.mark.parametrize("profile", ["default", "quick"])
 def test_the_profiles_watch_each_algorithm_for_the_tables_alone(profile):
-    grids = [it for it in choose_settings({}, profile).grids if "none:for=2s" in it.faults]
+    grids = [it for it in choose_settings({}, profile).grids if "none:for=1s" in it.faults]
     assert {name for grid in grids for name in grid.algorithms} == set(read_profile(profile)["algorithms"])
     assert {(grid.nodes, grid.section) for grid in grids} == {((5,), "tables")}
 
@@ -113,7 +113,7 @@ def test_the_idle_trials_of_make_bench_change_nothing_else(small_bench):
         return others, [it for it in make_overview(run.textbook).grid.columns if it.group != "Idle"]
 
     run = load_results(small_bench)
-    is_idle = run.trials["fault_spec"] == IDLE["fault"]
+    is_idle = run.trials["fault_spec"] == "none:for=1s"
     assert is_idle.any()
     assert read(run) == read(run.select(~is_idle))
 

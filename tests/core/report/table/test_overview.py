@@ -54,7 +54,7 @@ def test_a_row_of_make_bench_follows_from_its_trials(results, name, label):
     measured = own[own["engine"] == "processes"]
     first = measured.query("fault_spec == 'none' and starts == 'all'")
     crash = measured.query("fault_spec == 'leader-crash'")
-    idle = measured.query("fault_spec == 'none:for=2s'")
+    idle = measured.query("fault_spec == 'none:for=1s'")
     overlap = measured.loc[measured["fault_spec"] == ISOLATED["fault"], "overlap_s"].max()
     outcome = "one leader" if name == "raft" else f"split brain, {1e3 * overlap:.0f} ms"
     latency = first["elect_s"] + first["agree_s"]
