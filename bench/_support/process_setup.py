@@ -48,8 +48,9 @@ def set_up_process() -> None:
     print_each_once()
     # pandas 2 warns about the median of an empty group
     warnings.filterwarnings("ignore", "Mean of empty slice", RuntimeWarning)
-    # Modules are never garbage, yet collections took a tenth of the start-up time
-    gc.set_threshold(50_000)
+    # More objects than pandas and matplotlib have. Modules are never garbage, yet collecting after
+    # every 50,000 took an eighth of a small run. The report of `make bench` needs 6% more memory
+    gc.set_threshold(500_000)
     open_standard_streams()
     add_working_directory()
     reset_sigchld()

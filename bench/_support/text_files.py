@@ -157,7 +157,7 @@ def check_writable(option: str, path: Path) -> None:
         raise BadInputError(f"--{option}: {str(path)!r} cannot be written; {hint}")
 
 
-UNPRINTABLE = re.compile(r"[^\t\n\x20-\x7e\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+UNPRINTABLE = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\ud800-\udfff\ufffe\uffff]")
 
 
 def escape_controls(text: str) -> str:

@@ -12,19 +12,17 @@ from bench.engines.base.interface import Settings
 from bench.runs.engine_registry import get_engine
 from bench.trial.resolve import SHARED_RNGS
 
-# In the order in which they are needed. Each step is short, since the summary waits for its end
-MODULES = (
-    "bench.report.data.load",
-    "bench.report.text.terminal_summary",
-    "bench.report.compare.since",
+SUMMARY_MODULES = ("bench.report.data.load", "bench.report.text.terminal_summary")
+# Each step is short, since the summary waits for its end
+REPORT_MODULES = (
     "matplotlib",
     "matplotlib.text",
-    "matplotlib.collections",
-    "matplotlib.offsetbox",
     "matplotlib.axes",
     "matplotlib.figure",
     "bench.report.page.html_report",
 )
+# An import slows the command's own thread. So a shorter run imports matplotlib after its summary
+PAUSE_S = 1.0
 # The command gives the workers their trials, so it must not wait Python's usual 5 ms for each turn
 SWITCH_INTERVAL_S = 0.0005
 
@@ -47,7 +45,7 @@ def may_preload(settings: Settings) -> bool:
 
 
 class Preloader:
-    """A thread that imports the `MODULES` from `start` until `close`."""
+    """A thread that imports modules from `start` until `close`."""
 
     def __init__(self) -> None:
         self.thread: BackgroundThread | None = None
@@ -64,9 +62,14 @@ class Preloader:
     def _import_modules(self) -> None:
         # The command imports the module again when it needs it, and then reports the error
         with suppress(Exception):
-            for module in MODULES:
-                if not self.closed.is_set():
-                    import_module(module)
+            self._import_each(SUMMARY_MODULES)
+            self.closed.wait(PAUSE_S)
+            self._import_each(REPORT_MODULES)
+
+    def _import_each(self, modules: tuple[str, ...]) -> None:
+        for module in modules:
+            if not self.closed.is_set():
+                import_module(module)
 
     def close(self) -> None:
         """Wait for the current import, and skip the others."""

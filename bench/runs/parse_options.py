@@ -265,12 +265,16 @@ def parse_options(given: Mapping[str, Any]) -> Options:
 def known_names(words: Iterable[str] | None = None) -> list[str]:
     """Return the names of all algorithms, recipes and real systems.
 
-    If all `words` are algorithms, return only algorithms: importing the adapters would slow down
-    every run.
+    If all `words` are algorithms or files, return only algorithms: importing the adapters would
+    slow down every run.
     """
-    if words is not None and all(word == "all" or is_algorithm(word) for word in words):
+    if words is not None and all(map(_needs_no_adapter, words)):
         return [*ALGORITHMS]
     return [*ALGORITHMS, *services.list_recipes(), *services.list_systems()]
+
+
+def _needs_no_adapter(word: str) -> bool:
+    return word == "all" or ".py" in word or is_algorithm(word)
 
 
 def is_algorithm(word: str) -> bool:

@@ -234,12 +234,12 @@ import os, sys, time
 import election_bench
 from bench.commands import preload
 
-preload.MODULES = ("slow", "never")
+preload.SUMMARY_MODULES = ("slow",)
 preload.Preloader().start()
 while "slow" not in sys.modules:
     time.sleep(0.001)
 if os.fork() == 0:
-    print(hasattr(sys.modules["slow"], "DONE"), "never" in sys.modules, flush=True)
+    print(hasattr(sys.modules["slow"], "DONE"), flush=True)
     os._exit(0)
 os.wait()
 """
@@ -247,9 +247,8 @@ os.wait()
 
 def test_a_fork_waits_for_the_current_import(tmp_path):
     (tmp_path / "slow.py").write_text("import time\ntime.sleep(1)\nDONE = True\n")
-    (tmp_path / "never.py").touch()
     done = subprocess.run([sys.executable, "-c", FORKS], cwd=tmp_path, capture_output=True, text=True, check=True)
-    assert done.stdout.startswith("True ")
+    assert done.stdout == "True\n"
 
 
 @pytest.mark.parametrize(
