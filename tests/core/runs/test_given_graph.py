@@ -140,7 +140,7 @@ def test_a_trace_has_the_states_of_its_nodes_without_the_file(line):
     ],
 )
 def test_refusals(line, words, reason, monkeypatch):
-    monkeypatch.setattr("bench.trial.network.topology.print", lambda *_, **__: None, raising=False)
+    monkeypatch.setattr("bench.trial.network.topology.print_note", lambda _: None)
     said = refusal("run", "-e", "simulate", "-a", "bully", *words.split(), cwd=line.parent)
     assert reason in said
     assert not line.with_name("results").exists()
