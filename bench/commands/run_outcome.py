@@ -137,12 +137,12 @@ class RunOutcome:
         """Yield a function that returns the lines on what changed, since `--against` or an edit."""
         if older := self.output.against:
             yield partial(despite_failure, str(older), partial(self.compare_against, older))
-        elif self.has_summary:
+        elif self.output.as_json:
+            yield list
+        else:
             # Neither the search nor the comparison then delays the tables
             with call_in_fork(self.compare_since_edit) as wait:
                 yield partial(despite_failure, "the last run", wait)
-        else:
-            yield list
 
     def compare_since_edit(self) -> list[str]:
         """Compare with the run that this one repeats, and return the lines if the code differs."""
@@ -151,8 +151,7 @@ class RunOutcome:
             return []
         from bench.report.compare.since import compare_with_run, describe_since
 
-        assert self.results is not None
-        return describe_since(compare_with_run(older, self.results))
+        return describe_since(compare_with_run(older, self.run.folder, self.results))
 
     def compare_against(self, older: Path) -> list[str]:
         """Compare with the run of `--against`, keep that for the page, and return its lines."""

@@ -3,6 +3,8 @@
 Only manifests are read, and only that of the run that is found is validated.
 """
 
+import os
+import re
 from collections.abc import Collection, Hashable, Mapping
 from contextlib import suppress
 from datetime import datetime, timedelta
@@ -13,6 +15,7 @@ from pathlib import Path
 
 import msgspec
 
+from bench._support.text_files import decode_text
 from bench.errors import BadInputError
 from bench.run_options import CONDITION_OPTIONS
 from bench.runs.code_version import has_other_code, list_untyped_parameters
@@ -21,7 +24,8 @@ from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import check_readable, read_manifest
 from bench.runs.storage.sibling_runs import list_manifests
 from bench.runs.storage.tolerant_csv_reader import read_file
-from bench.trial.labels import pair
+from bench.trial.algorithm_names import canonical_name
+from bench.trial.loader.infer_class_name import split_name
 from bench.trial.parameter_units import join_parameters
 
 # What the trials of a cell share, besides their algorithm, its parameters, their size and fault
@@ -72,8 +76,32 @@ def is_repetition(before: Manifest, after: Manifest) -> bool:
 
 
 def pair_names(before: Manifest, after: Manifest) -> dict[str, str]:
-    """Return what the earlier run calls each algorithm of the later one."""
-    return pair(after.sources, before.sources)
+    """Return what the earlier run calls each algorithm of the later one.
+
+    Unlike `compare`, this must not take one algorithm for another that exists beside it.
+    """
+    earlier = {canonical_name(name): name for name in before.sources}
+    aliases = {}
+    for name in after.sources:
+        if same := earlier.pop(canonical_name(name), None):
+            aliases[name] = same
+    for name in after.sources.keys() - aliases.keys():
+        formers = [old for place, old in earlier.items() if is_renamed(place, canonical_name(name))]
+        if len(formers) == 1:
+            aliases[name] = formers[0]
+    return aliases
+
+
+def is_renamed(old: str, new: str) -> bool:
+    """Return whether one canonical name has replaced another, by a new file name or class name."""
+    old_file, old_class = split_name(old)
+    new_file, new_class = split_name(new)
+    if not old_file.endswith(".py"):
+        return False
+    if old_file != new_file:
+        return old_class == new_class and not os.path.exists(old_file)
+    # Its text says so, since nothing may load code that a run names
+    return not re.search(rf"\bclass\s+{re.escape(old_class)}\b", decode_text(read_file(old_file)))
 
 
 def list_cells(

@@ -37,10 +37,11 @@ from bench.trial.format_names_and_units import algorithm_label, format_ms, join_
 BY_TYPE = "by type"  # stands for the count of any message type
 # These are parts of a time, or other views of it
 DETAILS = (HOPS.column, DETECTION.column, LEADERLESS.column)
+SPLIT_BRAINS = ("split brain", "two leaders")
 # The measures of a topic move together, so a line names only the first of them that changed
 TOPICS = (
     (BROKEN,),
-    ("split brain", "two leaders"),
+    SPLIT_BRAINS,
     ("failed elections",),
     (BY_TYPE, MESSAGES.column, PAYLOAD.column),
     RATES,
@@ -56,7 +57,11 @@ def describe_algorithms(comparison: Comparison) -> list[str]:
     """Return a line for each algorithm that changed, the worst first."""
     downtimes = {(it.cell, it.verdict) for it in comparison.changes if it.what == DOWNTIME.column}
     by_algorithm = defaultdict[tuple[str, str], list[ComparedValue]](list)
+    broken = {it.cell for it in comparison.changes if _is_broken_or_repaired(it)}
     for change in comparison.shown:
+        # An election that has broken would otherwise be praised for its few messages or its speed
+        if change.cell in broken and change.what not in FAILURES:
+            continue
         # Under a fault, the report plots the downtime, and the critical path explains it
         is_part = change.what == LATENCY.column and (change.cell, change.verdict) in downtimes
         if not is_part or comparison.elections[change.cell.fault].is_first:
@@ -73,6 +78,13 @@ def describe_algorithms(comparison: Comparison) -> list[str]:
         line = f"{label}: not compared, because its parameters differ: {difference}"
         severities[line] = SEVERITY[Difference.UNCLEAR]
     return sorted(severities, key=lambda line: -severities[line])
+
+
+def _is_broken_or_repaired(change: ComparedValue) -> bool:
+    """Return whether most trials of a cell violate a property in one run, and none in the other."""
+    if change.what != BROKEN or (change.before and change.after):
+        return False
+    return abs(change.added_failures) > 1 / 2
 
 
 def _choose_groups(values: Sequence[ComparedValue]) -> list[list[ComparedValue]]:
@@ -125,7 +137,7 @@ def _describe_group(
     count = f"{len(cells)} of {pluralize(len({it.cell for it in values}), 'cell')}"
     where = f"in {count} ({_describe_cells(comparison, cells)})"
     if group[0].what in FAILURES:
-        return f"{_name_group(group)} {where}: there {format_failures(group)}"
+        return f"{_name_group(group)} {where}: now {format_failures(group)}"
     size = _format_range([_compute_ratio(change, values) for change in group])
     if size and any(change.pairs[1] or change.kind for change in group):
         size += " in total"
@@ -160,6 +172,8 @@ def _list_types(counts: Sequence[ComparedValue]) -> list[str]:
 
 def _name_direction(change: ComparedValue) -> str:
     more, fewer = ("longer", "shorter") if change.what in TIME_COLUMNS else ("more", "fewer")
+    if change.what in SPLIT_BRAINS:
+        fewer = "less"
     match change.verdict:
         case Difference.WORSE | Difference.SLOWER:
             return more

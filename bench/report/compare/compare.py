@@ -32,6 +32,7 @@ from bench.report.compare.notes import (
     list_edited,
     list_edited_files,
     list_other_networks,
+    list_other_options,
     note_conditions,
     note_renames,
 )
@@ -107,7 +108,8 @@ def compare_results(before: Results, after: Results) -> Comparison:
 
     notes += _note_unshared(before, cells_before - shared)
     notes += _note_unshared(after, cells_after - shared)
-    notes += note_conditions(before, after, aliases)
+    other_options = list_other_options(before, after)
+    notes += [*note_conditions(before, after, aliases), *other_options]
 
     affected = shared & find_affected(before, after)
     changes, exact = compare_counts(before, after, unpooled=affected)
@@ -164,6 +166,7 @@ def compare_results(before: Results, after: Results) -> Comparison:
         caveats=caveats,
         other_networks=list_other_networks(before, after),
         edited_files=list_edited_files(before, after, aliases),
+        other_options=other_options,
         one_sided=find_one_sided(before, after, shared),
         outcomes=list(compare_outcomes(before, after)),
     )

@@ -167,6 +167,7 @@ class Comparison:
     noisy_rises: int = 0  # counts of a message type that rose, by no more than chance explains
     other_networks: list[str] = field(default_factory=list)  # files that differ under one name
     edited_files: list[str] = field(default_factory=list)  # of the algorithms
+    other_options: list[str] = field(default_factory=list)  # those that paired cells may differ in
     one_sided: set[str] = field(default_factory=set)  # measures that a cell has in only one run
     largest_noisy_rise: ComparedValue | None = None
 

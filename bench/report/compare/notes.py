@@ -46,8 +46,12 @@ def note_conditions(before: Results, after: Results, aliases: dict[str, str]) ->
         notes.append(f"the machine was busy: only times that differ by more than {factor} count")
     if advice := advise_old_defaults(before, after):
         notes.append(advice)
-    notes += _describe_loose_conditions(before, after)
-    return [*notes, *_describe_delta(before, after), *_describe_winners(before, after, aliases)]
+    return [*notes, *_describe_winners(before, after, aliases)]
+
+
+def list_other_options(before: Results, after: Results) -> list[str]:
+    """List the options that differ between paired cells, such as δ."""
+    return [*_describe_loose_conditions(before, after), *_describe_delta(before, after)]
 
 
 def note_renames(aliases: dict[str, str]) -> list[str]:

@@ -43,18 +43,20 @@ def read_against(older: Path, newer: Results) -> Against:
     return Against(overlaid, replace(comparison, gaps=[*lost, *comparison.gaps]))
 
 
-def compare_with_run(older: Path, newer: Results) -> Comparison:
-    """Do what `compare_runs` does, without reading the newer run again if it is small."""
-    if is_large(newer.folder):  # it may have been read with fewer digits
-        return compare_runs(older, newer.folder)
-    check_memory([older, newer.folder])
-    return compare_results(load_results(older, complete=True), newer)
+def compare_with_run(older: Path, newer: Path, read: Results | None) -> Comparison:
+    """Do what `compare_runs` does, without reading the newer run again if it was `read`."""
+    if read is None or is_large(newer):  # which may have been read with fewer digits
+        return compare_runs(older, newer)
+    check_memory([older, newer])
+    return compare_results(load_results(older, complete=True), read)
 
 
 def describe_since(comparison: Comparison) -> list[str]:
     """Return the opening lines of `compare`, or one line if no algorithm's results differ."""
     older, _ = comparison.folders
     lines = describe_algorithms(comparison) or [_describe_no_change(comparison)]
+    # Under `--against`, they may be why a time has changed, or why that does not count
+    lines = [*comparison.other_options, *lines]
     return [f"Since {shorten_run_path(older)}: {line}" for line in lines]
 
 

@@ -190,7 +190,8 @@ def _add_times(trials: pd.DataFrame) -> None:
         times = trials.filter(regex="_s$").columns.drop(others)
         trials.loc[trials["on_other_host"], times] = np.nan
 
-    latency = trials["elect_s"] + trials["agree_s"]
+    # In whole ns, as measured: otherwise 100 + 20 ms would be longer than 120 + 0 ms in every trial
+    latency = (trials["elect_s"] + trials["agree_s"]).round(9)
     trials["latency_s"] = latency.where(trials["verdict"] == TrialVerdict.ELECTED)
     trials["failover_time_s"] = _failover_times(trials)
     # Older runs say only whether any timer fired

@@ -9,9 +9,11 @@ from pathlib import Path
 import pytest
 
 from bench.commands.preload import may_preload
+from bench.report.compare.compare import compare_runs
 from bench.runs.options.settings import choose_settings
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
+from tests.helpers.fake_runs import make_trial, write_run
 
 SWEEP = {"-e": "simulate", "-a": "lcr.py", "-n": "3,5", "-f": "none", "-t": "9"}
 SEND = "self.send(NEXT, Token(self.id))"
@@ -89,6 +91,55 @@ def test_runs_of_other_cells_or_conditions_are_passed_over(project):
     project.store("file", a="other.py")
     (line,) = project.since("new")
     assert line.startswith("Since results/same: LCR: more messages")
+
+
+def test_a_copy_in_another_directory_is_another_algorithm(project):
+    (project.folder / "v2").mkdir()
+    project.store("first")
+    project.edit(*TWICE)
+    shutil.copy(project.file, project.folder / "v2")
+    assert project.since("copy", "--no-report", a="v2/lcr.py") == []
+    assert project.since("second", "--no-report") == [f"Since results/first: {MORE}"]
+
+
+def test_a_renamed_class_or_file_is_the_same_algorithm_but_a_second_class_is_not(project):
+    project.store("first")
+    project.edit(*TWICE)
+    project.edit("class LCR(", "class Circle(")
+    (line,) = project.since("class", "--no-report")
+    assert line.startswith("Since results/first: LCR: more messages")
+    project.file = project.file.rename(project.folder / "circle.py")
+    (line,) = project.since("file", "--no-report", a="circle.py")
+    assert line.startswith("Since results/class: circle.py and lcr.py changed, with no difference")
+    project.file.write_text(project.file.read_text() + "\n\nclass Other(Circle):\n    pass\n")
+    assert project.since("other", "--no-report", a="circle.py:Other") == []
+
+
+def test_an_equal_latency_with_other_parts_is_no_change(tmp_path):
+    folders = []
+    for name, parts in (("before", (0.12, 0.0)), ("after", (0.1, 0.02))):
+        rows = [make_trial(number, seed=number, elect_s=parts[0], agree_s=parts[1]) for number in range(20)]
+        folders.append(write_run(tmp_path / name, rows))
+    (latency,) = [it for it in compare_runs(*folders).changes if it.what == "latency_s"]
+    assert latency.verdict == "same"
+
+
+def test_an_election_that_broke_is_not_praised_and_its_repair_not_blamed(project):
+    project.store("right")
+    project.edit("if msg.id > self.id:", "if False:")
+    (line,) = project.since("wrong", "--no-report", code=1)
+    assert "LCR: more property violations in 2 of 2 cells" in line
+    assert "fewer" not in line
+    project.edit("if False:", "if msg.id > self.id:")
+    (line,) = project.since("repaired", "--no-report")
+    assert line.startswith("Since results/wrong: LCR: fewer property violations")
+    assert "more" not in line
+
+
+def test_against_says_if_delta_differs(project):
+    project.store("first")
+    lines = project.since("second", "--delta", "100ms", "--against", "results/first", "--no-report")
+    assert lines[0].startswith("Since results/first: delta is 100 ms instead of 50")
 
 
 def test_unreadable_and_unfinished_runs_are_passed_over(project):

@@ -246,7 +246,7 @@ SMALL = BULLY._replace(n=3)
             [replace(FROM_0, cell=BULLY), BROKEN, replace(BROKEN, cell=SMALL, after=1, verdict=Difference.SAME)],
             [
                 "Bully: more property violations in 1 of 2 cells (n = 8: first election): "
-                "there in 2 of 5 trials, before in 1 of 10"
+                "now in 2 of 5 trials, before in 1 of 10"
             ],
         ),
     ],
