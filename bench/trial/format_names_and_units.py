@@ -28,6 +28,7 @@ ENGINE_LABELS = EngineLabels(
 BASELINE_FAULTS = ("none", "leader-crash")  # under which every algorithm is compared
 PATTERN_NAMES = {
     r"none:for=[\w.]+": "idle cluster",
+    r"observe:for=[\w.]+": "idle cluster watched",
     r"leader-crash": "leader crash",
     r"winner-crash": "winner crashes",
     r"cascade:(\d+)": r"\1 cascading crashes",

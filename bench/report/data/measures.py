@@ -301,14 +301,14 @@ IDLE_MESSAGES = Continuous(
     name="Idle messages",
     column="idle_messages_s",
     unit="per second",
-    note="heartbeats when idle",
+    note="heartbeats and suspicions when idle",
     compute=lambda trials: trials["idle_messages_s"].mask(_mark_brief(trials)),
 )
 IDLE_BYTES = Continuous(
     name="Idle bytes",
     column="idle_bytes_s",
     unit="per second",
-    note="payload of these heartbeats",
+    note="payload of these messages",
     compute=lambda trials: trials["idle_bytes_s"].mask(_mark_brief(trials)),
 )
 CPU_TIME = Measure("CPU time", "cpu_s / n", "ms", "CPU time of a node")

@@ -182,6 +182,16 @@ class Cell(NamedTuple):
         return f"no leader in {ending.leaderless:,} of {ending.trials:,}"
 
     @property
+    def failed_share(self) -> str:
+        """Say how many trials failed although it has a value, or return an empty string."""
+        ending = self.ending
+        count = ending.trials - ending.elected
+        if not (count and self.has_value):
+            return ""
+        words = "no leader" if count == ending.leaderless else "failed"
+        return f"{words} in {count:,} of {ending.trials:,}"
+
+    @property
     def quantity(self) -> str:
         """Return the value with its unit, or an empty string without a value."""
         if self.is_leaderless:

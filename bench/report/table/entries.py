@@ -3,13 +3,13 @@
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from bench.report.data.grouping import mark_faults
-from bench.report.data.measures import SUSPICIONS, Measure
+from bench.report.data.measures import MESSAGES, SUSPICIONS, Measure
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
 from bench.report.table.cells import Cell
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
 from bench.report.table.outcomes import MEANINGS, Outcome
-from bench.report.table.sections import Column, Section
+from bench.report.table.sections import Column, Section, list_sections
 from bench.trial.format_names_and_units import format_trial_counts, name_some
 
 Entries = dict[str, Entry]  # a column, by algorithm
@@ -27,7 +27,7 @@ TERMS = {
     "failover": "Failover: from the fault until another node leads.",
     "suspicions": f"Suspicions: {SUSPICIONS}.",
     IDLE_HEAD: "Idle: the heartbeats of all nodes while no node fails, from the algorithm or its "
-    "detector.",
+    "detector{suspicions}.",
     TWO_LEADERS_HEAD: "“–”: {unseen}.",
     "unfinished": "Unfinished: the trials without one stable leader that all live nodes follow.",
     "succeeded": "Succeeded: all nodes agreed on a stable leader, and there was no split brain.",
@@ -50,7 +50,17 @@ def define_terms(results: Results, heads: Iterable[str]) -> list[str]:
         others += "; a lossy or slow link counts as working"
     known = [head for head in dict.fromkeys(heads) if head in TERMS]
     unseen = explain_unseen(results)
-    return [TERMS[head].format(voters=voters, others=others, unseen=unseen) for head in known]
+    suspicions = ""
+    if IDLE_HEAD in known and _has_idle_suspicions(results.main):
+        suspicions = f", and the suspicions: {SUSPICIONS}"
+    words = {"voters": voters, "others": others, "unseen": unseen, "suspicions": suspicions}
+    return [TERMS[head].format_map(words) for head in known]
+
+
+def _has_idle_suspicions(results: Results) -> bool:
+    """Return whether a failure detector suspected a node of a cluster in which none failed."""
+    idle = [it for it in list_sections(results) if it.conditions.spec.only_watches]
+    return any(cell.omitted for it in idle for cell in it.show(MESSAGES).values())
 
 
 def explain_unseen(results: Results) -> str:
@@ -70,6 +80,17 @@ def list_values(section: Section, measure: Measure, baseline: Baseline) -> Entri
         below = "\n".join(filter(None, [_format_wait(cell), before]))
         entries[name] = Entry(_format_value(cell), tone, below, format_tooltip(cell))
     return entries
+
+
+def note_failures(entries: Entries, cells: Column) -> Entries:
+    """Say below each value how many of its trials failed, if some did."""
+    noted = dict(entries)
+    for name, cell in cells.items():
+        if cell.failed_share:
+            below = f"{cell.failed_share}\n{entries[name].second}".strip()
+            tone = Tone.FAILURE if cell.is_wrong else Tone.PLAIN
+            noted[name] = entries[name]._replace(tone=tone, second=below)
+    return noted
 
 
 def list_with_older(

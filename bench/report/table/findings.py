@@ -16,7 +16,7 @@ from bench.report.table.outcomes import TO_THE_END
 from bench.report.table.overview import make_overview
 from bench.report.table.pattern_cells import NOT_TIMED, Mark, PatternCell, Property, measure_cost
 from bench.report.table.patterns import Pattern, PatternChart, make_pattern_chart
-from bench.report.table.sections import Section, list_sections
+from bench.report.table.sections import Column, Section, list_sections
 from bench.report.table.spurious_elections import describe_spurious_elections
 from bench.report.table.winner_sentences import describe_winners
 from bench.trial.format_names_and_units import (
@@ -64,7 +64,12 @@ def list_findings(book: Results) -> list[Finding]:
 
 
 def _describe_messages(book: Results) -> Iterator[str]:
-    """Give the range of the mean messages in a first election, or else under the first fault."""
+    """Give the range of the mean messages in a first election, or else under a fault."""
+
+    def order(section: Section) -> tuple[bool, bool]:
+        is_silent = not any(cell.length for cell in _list_counts(section).values())
+        return is_silent, section.is_brief
+
     overview = make_overview(book)
     assert overview is not None
     sheet = overview.sheet
@@ -72,8 +77,9 @@ def _describe_messages(book: Results) -> Iterator[str]:
     counted = [it for it in counted if not it.conditions.spec.only_watches]
     if not counted:
         return
+    conditions = min(counted, key=order).conditions
     # Algorithms differ most in large clusters, but the range must not lose one that stopped early
-    sizes = [it for it in list_sections(book.main) if it.conditions == counted[0].conditions]
+    sizes = [it for it in list_sections(book.main) if it.conditions == conditions]
     section = max(sizes, key=lambda it: (len(_list_counts(it)), it.n))
     counts = _list_counts(section)
     labels = {name: sheet.label(name) for name in overview.names}
@@ -81,6 +87,8 @@ def _describe_messages(book: Results) -> Iterator[str]:
     text = f"{_format_ends(labels, counts)} among {pluralize(section.n, 'node')}"
     if any(cell.omitted for cell in section.show(MESSAGES).values()):
         text += f", {MESSAGES.omission}"
+    for clause in _describe_left_out(labels, section.show(MESSAGES)):
+        text += f"; {clause}"
     if others := [label for name, label in labels.items() if name not in counts]:
         text += f"; no count for {name_some(others)}"
     yield f"{capitalize_title(section.title)}: {text}."
@@ -100,9 +108,21 @@ def _describe_idle_traffic(book: Results) -> Iterator[str]:
     if rates:
         nodes = pluralize(section.n, "node")
         clauses.append(f"{_format_ends(labels, rates, ' a second')} among {nodes}")
-    if others := [label for name, label in labels.items() if name not in rates]:
+    clauses += _describe_left_out(labels, cells)
+    failed = [name for name, cell in cells.items() if cell.has_failed]
+    if failed:
+        clauses.append(f"most trials of {name_some([labels[name] for name in failed])} failed")
+    if others := [label for name, label in labels.items() if name not in (*rates, *failed)]:
         clauses.append(f"no heartbeats were measured for {name_some(others)}")
     yield f"{capitalize_title(section.short_title)}: {'; '.join(clauses)}."
+
+
+def _describe_left_out(labels: Mapping[str, str], cells: Column) -> Iterator[str]:
+    """Yield whose values leave out failed trials, beginning with the smallest value."""
+    partial = [name for name, cell in cells.items() if cell.failed_share]
+    partial.sort(key=lambda name: cells[name].value)
+    if shares := [f"{labels[name]} ({cells[name].failed_share})" for name in partial]:
+        yield f"this leaves out the failed trials of {name_some(shares)}"
 
 
 def _list_counts(section: Section) -> dict[str, PatternCell]:
@@ -147,11 +167,11 @@ def _describe_property(chart: PatternChart, row: Property) -> Iterator[str]:
     yield from _describe_gaps(chart, row)
 
 
-def _weigh(pattern: Pattern, row: Property) -> tuple[int, float]:
-    """Return how many algorithms have a mark in a column, and the longest of their bars."""
+def _weigh(pattern: Pattern, row: Property) -> tuple[int, int, float]:
+    """Return how many algorithms have a mark in a column, how many always, and the longest bar."""
     marked = [cell for cell in pattern.cells[row].values() if cell.mark]
     lengths = [math.inf if cell.text == TO_THE_END else cell.length or 0.0 for cell in marked]
-    return len(marked), max(lengths, default=0.0)
+    return len(marked), sum(cell.is_always_marked for cell in marked), max(lengths, default=0.0)
 
 
 def _describe_gaps(chart: PatternChart, row: Property) -> Iterator[str]:
@@ -167,7 +187,7 @@ def _describe_gaps(chart: PatternChart, row: Property) -> Iterator[str]:
 
 
 def _describe_downtime(chart: PatternChart) -> Iterator[str]:
-    """Give the range after a leader crash, or else under the first fault, and who had no leader."""
+    """Give the range after a leader crash, or else under another fault, and who had no leader."""
     faulty = [pattern for pattern in chart.patterns if pattern.has_fault]
     if not faulty:
         yield "Not tested: add -f leader-crash."
@@ -180,7 +200,8 @@ def _describe_downtime(chart: PatternChart) -> Iterator[str]:
             return 0, section.n != chart.n, -len(section.keys), not section.is_comparable
         # A fault that ends before a failover shows only its own length
         is_too_short = not any(it.is_tested for it in pattern.cells[Property.UNIQUENESS].values())
-        return 1, not _has_downtime(pattern), is_too_short, section.conditions.is_first
+        is_harmless = not _has_downtime(pattern)
+        return 1, section.is_brief, is_harmless, is_too_short, section.conditions.is_first
 
     pattern = min(faulty, key=order)
     cells = {name: pattern.get(Property.FAULT_TOLERANCE, name) for name in chart.labels}
@@ -225,7 +246,7 @@ def _describe_marks(chart: PatternChart, pattern: Pattern, row: Property) -> Ite
     groups = defaultdict[tuple[Mark, bool], list[str]](list)
     for name, cell in cells.items():
         if cell.mark:
-            groups[cell.mark, cell.marked < cell.trials].append(name)
+            groups[cell.mark, not cell.is_always_marked].append(name)
     clears_others = len(groups) == 1 and all(cell.is_tested for cell in cells.values())
     for (mark, is_occasional), names in groups.items():
         what = mark.value.replace("waits", "wait") if len(names) > 1 else mark.value

@@ -21,6 +21,7 @@ from bench.report.table.entries import (
     list_suspicions,
     list_values,
     list_with_older,
+    note_failures,
 )
 from bench.report.table.grids import Grid
 from bench.report.table.ideas import (
@@ -189,6 +190,8 @@ def _score(section: Section, measures: Sequence[Measure], baseline: Baseline) ->
     columns = dict[str, Entries]()
     for measure in measures:
         entries = list_values(section, measure, baseline)
+        if measure is time:
+            entries = note_failures(entries, section.columns[time])
         if measure is MESSAGES and (suspicions := list_suspicions(section.show(MESSAGES))):
             columns |= {"election messages": entries, "suspicions": suspicions}
         elif measure is LATENCY:

@@ -72,6 +72,11 @@ class PatternCell(NamedTuple):
         """Return whether it has a mark that a correct algorithm would not have."""
         return self.mark is not None and not self.mark.is_by_design
 
+    @property
+    def is_always_marked(self) -> bool:
+        """Return whether every trial has its mark."""
+        return self.mark is not None and self.marked >= self.trials
+
 
 Cells = dict[Property, dict[str, PatternCell]]  # and by algorithm
 

@@ -164,6 +164,8 @@ def _choose_sizes(patterns: list[Pattern], n: int) -> list[Pattern]:
         # A brief split brain at one size must not hide one that never ends at another
         overlaps = pattern.cells[Property.UNIQUENESS].items()
         facts += [(name, TO_THE_END) for name, cell in overlaps if cell.text == TO_THE_END]
+        # Nor must an occasional one hide one in every trial
+        facts += [(name, cell.mark) for name, cell in overlaps if cell.is_always_marked]
         own = {(pattern.section.conditions.name, fact) for fact in facts}
         if own - seen:
             shown.append(pattern)

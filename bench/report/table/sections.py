@@ -112,6 +112,12 @@ class Section(NamedTuple):
         """Return whether all algorithms detect its fault equally soon."""
         return all(cell.caveat is not Caveat.DETECTION for cell in self.columns[self.time].values())
 
+    @property
+    def is_brief(self) -> bool:
+        """Return whether its fault ends before the timeout by which some algorithm would notice."""
+        duration = self.conditions.spec.longest_fault_s
+        return any(duration < cell.detection.timeout_s for cell in self.mean_messages.values())
+
     def has_values(self, measure: Measure) -> bool:
         return any(cell.quantity for cell in self.columns[measure].values())
 

@@ -12,6 +12,7 @@ from bench.report.table.entries import (
     explain_outcomes,
     fill_columns,
     list_values,
+    note_failures,
 )
 from bench.report.table.grids import Grid, GridColumn, Tone
 from bench.report.table.overview import Overview
@@ -52,6 +53,7 @@ def tabulate_simulation(overview: Overview) -> SimulationTable:
         if largest.n > section.n:
             shown.append(largest)
             messages = list_values(largest, MESSAGES, baseline)
+            messages = note_failures(messages, largest.show(MESSAGES))
             add(f"Among {pluralize(largest.n, 'node')}", {"messages": messages})
     for section in overview.idle:
         shown.append(section)

@@ -150,6 +150,17 @@ class FaultSpec:
         return math.nan
 
     @cached_property
+    def longest_fault_s(self) -> float:
+        """Return the seconds that its longest injected fault lasts; infinity if one has no end."""
+        durations = []
+        for part in self.parts:
+            if part.is_steady or part.name in ("none", "observe"):
+                continue
+            key = "after" if part.name == "crash-recover" else "for"
+            durations.append(float(part.values[key]) if key in part.parameters else math.inf)
+        return max(durations, default=math.inf)
+
+    @cached_property
     def delay_s(self) -> float:
         """Return the seconds that it adds to every hop; NaN if it disturbs links in another way."""
         delay = 0.0

@@ -27,6 +27,7 @@ def read_faults(text):
         ("loss:0.3,on=leader,at=2s,for=10s", "30% loss on leader at 2 s for 10 s"),
         ("delay:50ms,on=f1-to-all", "50 ms delay on links f1 to all"),
         ("pause:leader,for=600ms", "leader paused for 600 ms"),
+        ("observe:for=2s", "idle cluster watched for 2 s"),
     ],
 )
 def test_a_fault_is_stored_as_written_and_labelled_in_english(text, label):

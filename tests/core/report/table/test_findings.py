@@ -5,7 +5,9 @@ from random import Random
 
 import pytest
 
-from bench.report.table.findings import describe_chart
+from bench import api
+from bench.report.table.findings import describe_chart, list_findings
+from bench.report.table.overview import make_overview
 from bench.report.table.pattern_cells import Mark, Property
 from bench.report.table.patterns import make_pattern_chart
 from bench.trial.format_names_and_units import spell_number
@@ -185,6 +187,37 @@ def test_fault_tolerance_names_its_size_if_several_ran(tmp_path):
 def test_fault_tolerance_skips_a_fault_that_cost_no_leader(tmp_path):
     said = say(tmp_path, trials(fault="crash:f1", **served(0.0)), trials(**ISOLATED))
     assert said["Fault tolerance"] == "Leader isolated for 1 s: 200 ms (Bully) of downtime."
+
+
+@pytest.mark.usefixtures("no_figures")
+@pytest.mark.parametrize(
+    ("faults", "title"),
+    [
+        (["crash:leader,for=50ms", "crash:leader,followers=1"], "Leader and 1 follower crash"),
+        (["crash-recover:after=50ms", "pause:leader,for=2s"], "Leader paused for 2 s"),
+        (["pause:leader,for=100ms", "crash:f1", "pause:leader,for=2s"], "Leader paused for 2 s"),
+        (["crash:leader,for=50ms"], "Crash and recovery after 50 ms"),
+    ],
+)
+def test_a_fault_that_is_brief_or_causes_no_messages_leads_only_if_there_is_no_other(tmp_path, faults, title):
+    options = {"algorithms": "bully", "nodes": 5, "trials": 1, "seed": 1, "engine": "simulate"}
+    said = dict(list_findings(api.run(profile="default", faults=faults, out=tmp_path / "run", **options).textbook))
+    assert [said[topic].partition(":")[0] for topic in ("Messages", "Fault tolerance")] == [title, title]
+
+
+def test_values_that_leave_out_failed_first_elections_say_so(tmp_path):
+    groups = trials("bully", 4, messages=30), trials("ring", 2, messages=20), trials("ring", 2, **FAILED)
+    book = run_of(tmp_path / "run", *groups).textbook
+    assert dict(list_findings(book))["Messages"].endswith(
+        "20 (Ring) to 30 (Bully) among 8 nodes; this leaves out the failed trials of Ring (no leader in 2 of 4)."
+    )
+    assert [it.second for it in make_overview(book).grid.columns[-1].entries] == ["", "no leader in 2 of 4"]
+
+
+@pytest.mark.parametrize(("always", "sometimes", "size"), [(8, 5, ""), (5, 8, ", 5 nodes")])
+def test_split_brain_in_every_trial_outweighs_a_longer_one_in_some(tmp_path, always, sometimes, size):
+    groups = trials("bully", 2, n=always, **SPLIT), trials(n=sometimes, **SPLIT | {"overlap_s": [0.0, 0.9]})
+    assert say(tmp_path, *groups)["Uniqueness"] == f"Leader isolated for 1 s{size}: Bully had split brain."
 
 
 def test_each_kind_of_two_leaders_has_its_cell(tmp_path):

@@ -121,23 +121,57 @@ def test_the_idle_trials_of_make_bench_change_nothing_else(small_bench):
 @pytest.mark.parametrize(
     ("columns", "ending"),
     [
-        ({}, "had 7, and 900 ms of downtime, including the first election."),
-        ({"fault": "observe:for=2s"}, "had 7, and 900 ms of downtime."),
-        (FAILED | {"serves_at_end": False}, "had 7, and ended without a leader."),
+        ({}, "7, and the longest downtime 1.50 s, including the first election."),
+        ({"fault": "observe:for=2s"}, "7, and the longest downtime 1.50 s."),
+        (FAILED | {"serves_at_end": False}, "7, and a trial ended without a leader."),
     ],
 )
 def test_spurious_elections_are_named_with_their_downtime(tmp_path, columns, ending):
     own = IDLE | served([0.3, 0.9, 1.5]) | columns
     said = say(tmp_path, trials("raft", spurious_elections=[0, 7, 2], **own), trials(spurious_elections=0, **own))
-    assert said["Stability"].endswith(f": Raft had spurious elections in 2 of 3 trials. The worst trial {ending}")
+    line, definition = said["Stability"].splitlines()
+    assert line.endswith(f": Raft had spurious elections in 2 of 3 trials. The most in one trial was {ending}")
+    assert definition.endswith("even if that node wins again.")
+
+
+def test_stability_names_the_size_with_the_most_and_that_with_the_longest_downtime(tmp_path):
+    own = IDLE | {"fault": "observe:for=2s"}
+    groups = [
+        trials(["bully", "raft"], n=3, spurious_elections=1, **own | served(0.1)),
+        trials(["bully", "raft"], n=5, spurious_elections=[4, 1], **own | served([0.2, 0.9])),
+        trials(["bully", "raft"], n=16, spurious_elections=[60, 2], **own | served([0.5, 0.1])),
+    ]
+    most, longest, _ = say(tmp_path, *groups)["Stability"].splitlines()
+    assert most.startswith("Idle cluster watched for 2 s, 16 nodes: ")
+    assert most.endswith("was 60 (Bully), and the longest downtime 500 ms (Bully).")
+    assert longest.endswith("was 4 (Bully), and the longest downtime 900 ms (Raft).")
+
+
+def test_failed_trials_do_not_pass_for_a_cluster_without_heartbeats(tmp_path):
+    failed = IDLE | FAILED
+    groups = trials("bully", 2, **IDLE), trials("bully", **failed), trials("ring", **IDLE), trials("ring", 2, **failed)
+    run = run_of(tmp_path / "run", *groups)
+    assert read_rates(run) == [["100", "no leader in 1 of 3"], ["—", "no leader in 2 of 3"]]
+    assert dict(list_findings(run.textbook))["Messages"].split("; ")[1:] == [
+        "this leaves out the failed trials of Bully (no leader in 1 of 3)",
+        "most trials of Ring failed.",
+    ]
+
+
+@pytest.mark.parametrize(("links", "has_suspicions"), [("", False), ("+loss:0.3", True)])
+def test_the_note_on_the_idle_traffic_names_its_suspicions(tmp_path, links, has_suspicions):
+    overview = make_overview(simulate(tmp_path, f"observe:for=5s{links}", algorithms="bully").textbook)
+    (note,) = (it for it in overview.notes if it.startswith("Idle: "))
+    assert ("suspicions" in note) == has_suspicions
+    assert overview.grid.columns[-1].group == ("Idle cluster watched for 5 s + 30% loss" if links else "Idle")
 
 
 def test_lossy_links_hide_no_spurious_election_without_them(tmp_path):
     lossy = IDLE | served(0.5) | {"fault": "none:for=2s+loss:0.2"}
     groups = trials(["bully", "raft"], spurious_elections=[9, 3], **lossy), trials("raft", spurious_elections=1, **IDLE)
-    plain, other = say(tmp_path, *groups)["Stability"].splitlines()
+    plain, other, _ = say(tmp_path, *groups)["Stability"].splitlines()
     assert plain.startswith("Idle cluster for 2 s, 8 nodes: Raft had")
-    assert "in 2 of 2 trials. The worst trial (Bully) had 9" in other
+    assert "in 2 of 2 trials. The most in one trial was 9 (Bully)" in other
 
 
 def test_only_a_cluster_that_was_watched_has_a_line_on_stability(tmp_path):
