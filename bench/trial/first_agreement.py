@@ -28,7 +28,8 @@ def find_replaced_agreement(monitor: Monitor, scenario: Scenario) -> Agreement |
     Otherwise the election ends with the final views of the nodes, and the result is None.
     """
     has_stepped_down = len(monitor.intervals) > len(monitor.open_intervals)
-    if not has_stepped_down or read_fault(scenario.fault).node_faults:
+    is_first_election = not monitor.last_crash and not read_fault(scenario.fault).node_faults
+    if not has_stepped_down or not is_first_election:
         return None
     first = next(_list_agreements(monitor, scenario), None)
     if first is None:

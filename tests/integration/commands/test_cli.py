@@ -151,7 +151,7 @@ def test_the_command_works_with_closed_streams(tmp_path: Path, closed: str) -> N
 
 
 BAD = [
-    (("-t", "1000000000"), "--trials: 66,000,000,000 trials are too many; a run has room for 5,000,000"),
+    (("-t", "1000000000"), "--trials: 72,000,000,000 trials are too many; a run has room for 5,000,000"),
     (("-f", "churn:rate=1e9"), "--faults: churn cannot take 'rate=1e9'"),
     (("-f", "slow:node=1,factor=1e300"), "--faults: slow cannot take 'factor=1e300'"),
     (("-f", "pause:leader,for=999999s"), "--faults: pause cannot take 'for=999999s'"),

@@ -66,7 +66,7 @@ def test_a_longer_fault_stands_after_a_shorter_one(tmp_path: Path) -> None:
 def test_an_older_run_lies_under_a_newer_one(tmp_path: Path) -> None:
     old = results_of(tmp_path / "old", timed("bully", [9.1] * 5), [noticed(0, fault=PAUSE, overlap_s=0.5)] * 3)
     new = results_of(tmp_path / "new", timed("bully", [5.1] * 5), [noticed(0, fault=PAUSE, overlap_s=0.3)] * 3)
-    page = build_report(new, old).read_text()
+    page = build_report(new, old.folder).read_text()
     assert "Pale marks, and values after “was”, are those of the run “old”." in page
     assert "Latency, before" in page
     overview = re.search('<section id="overview">.*?</table>', page, re.S)[0]
@@ -138,7 +138,7 @@ def test_many_that_are_as_fast_are_named_at_a_glance(tmp_path: Path) -> None:
 def test_an_older_run_of_systems_lies_under_a_newer_one(tmp_path: Path) -> None:
     """Neither has an election of an algorithm."""
     old, new = (results_of(tmp_path / str(crash), recipe("etcd-lease", crash, 2.6)) for crash in (3.5, 2.5))
-    row = row_of(build_report(new, old).read_text(), "everything", "etcd-lease", "leader crash")
+    row = row_of(build_report(new, old.folder).read_text(), "everything", "etcd-lease", "leader crash")
     assert (row["Leaderless, ms"], row["Leaderless, before"]) == ("2,501", "3,501")
 
 

@@ -165,7 +165,7 @@ LOST: dict[str, Any] = {"fault": "crash:rank=2", "faults_planned": 1, "faults_fi
     [
         ([], "go on with run --resume"),
         ([make_trial(0, stop="horizon", verdict="unknown")], "allow more time with --horizon"),
-        ([make_trial(0, stop="error", verdict="unknown", error="boom")], "1 ended in an error (boom)"),
+        ([make_trial(0, stop="error", verdict="unknown", error="boom")], "an exception in 1 trial: boom"),
         ([make_trial(0, **LOST)], "; choose another target"),
         ([make_trial(0, verdict="split", elect_s=None, agree_s=None)], "1 ended in disagreement"),
     ],
