@@ -47,7 +47,7 @@ FILE = re.compile(r"# ([\w-]+\.\w+)")
 GENERATOR = re.compile(r"python -m (tests\.tools\.docs\.\w+)(.*)")
 SHELL_BLOCK = re.compile(r"^```(?:console|sh|yaml)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 BY_THE_CLOCK = re.compile(r"^(after \d+ s|so far): .*\n", re.MULTILINE)
-PROGRESS = re.compile(r"^(.*: calibrating|[\d,]+ (of [\d,]+ )?trials?(, about| after) .*)\n", re.MULTILINE)
+PROGRESS = re.compile(r"^(.*: calibrating|[\d,]+ (of [\d,]+ )?trials?((, about| after) .*)?)\n", re.MULTILINE)
 ELECTIONS, CLONE = "my elections", "my clone"  # the folder in which a page happens, and the repository
 
 
