@@ -31,6 +31,7 @@ MAX_EXPONENT = 2  # of n, in the time of a trial that is extrapolated
 LOG_COST = 5
 MAX_LOGGED_CPU_S = 0.4  # a longer simulation has too many events for a log
 MAX_PACE_RUNS = 50  # the newest ones, in which a pace is looked for
+# Summary and report took 0.8 s for 1 cell, 1.1 s for 15, and 5 to 8 s for `make bench` [measured]
 REPORT_S = 0.5
 REPORT_S_PER_ROOT_CELL = 0.15
 REPORT_S_PER_TRIAL = 1e-4
