@@ -34,6 +34,7 @@ The large input has ten times the trials, nodes or other work of the small one.
 
 The sweep is that of the README: `lcr.py`, Bully and Ring among 3 to 32 simulated nodes.
 Before each "edited" run, a comment is added to `lcr.py`.
+Most of `tune` is its observation without faults, which does not grow with the crashes.
 `try` spends its time waiting for the lock of `worker.py` to expire, and needs Redis."""
 SWEEP = "--profile default -e simulate -a lcr.py,bully,ring -n 3,5,8,16,32 -f none"
 PROCESSES = "--profile default -a lcr.py -n 5 -f none"
