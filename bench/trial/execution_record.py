@@ -363,34 +363,46 @@ class Monitor:
         return begin
 
 
+def list_acting(
+    intervals: Sequence[LeadershipInterval],
+    begin: int,
+    end: int,
+    pauses: Sequence[PauseInterval] = (),
+) -> Iterator[tuple[int, int, list[LeadershipInterval]]]:
+    """Yield (start, end, leaders by seniority) for each part of [begin, end].
+
+    A node leads only while it can act, so not during its `pauses`.
+    """
+    # By time, the spans that begin (True) or end (False) then
+    edges = defaultdict[int, list[tuple[Span, bool]]](list, {begin: [], max(begin, end): []})
+    spans: list[Span] = [*intervals, *pauses]
+    for span in spans:
+        first, last = max(span.begin, begin), min(span.end, end)
+        if first <= last:
+            edges[first].append((span, True))
+            edges[last].append((span, False))
+    leading = dict[int, LeadershipInterval]()  # by identity
+    paused = Counter[Position]()
+    for left, right in pairwise(sorted(edges)):
+        for span, begins in edges[left]:
+            if isinstance(span, PauseInterval):
+                paused[span.position] += 1 if begins else -1
+            elif begins:
+                leading[id(span)] = span
+            else:
+                del leading[id(span)]
+        yield left, right, [it for it in leading.values() if not paused[it.position]]
+
+
 def count_leaders(
     intervals: Sequence[LeadershipInterval],
     begin: int,
     end: int,
     pauses: Sequence[PauseInterval] = (),
 ) -> Iterator[tuple[int, int, int]]:
-    """Yield (start, end, number of leaders) for each part of [begin, end].
-
-    A leader counts only while it can act, so not during its `pauses`.
-    """
-    # By time, the spans that begin (1) or end (-1) then
-    edges = defaultdict[int, list[tuple[Span, int]]](list, {begin: [], max(begin, end): []})
-    spans: list[Span] = [*intervals, *pauses]
-    for span in spans:
-        first, last = max(span.begin, begin), min(span.end, end)
-        if first <= last:
-            edges[first].append((span, 1))
-            edges[last].append((span, -1))
-    leaders = 0
-    leading, paused = Counter[Position](), Counter[Position]()
-    for left, right in pairwise(sorted(edges)):
-        for span, step in edges[left]:
-            if isinstance(span, PauseInterval):
-                paused += Counter({span.position: step})  # this drops a count of 0
-            else:
-                leading[span.position] += step
-                leaders += step
-        yield left, right, leaders - sum(leading[position] for position in paused)
+    """Yield (start, end, number of leaders) for each part of [begin, end]."""
+    for left, right, leaders in list_acting(intervals, begin, end, pauses):
+        yield left, right, len(leaders)
 
 
 def measure_leadership(

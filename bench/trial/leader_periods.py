@@ -1,12 +1,13 @@
-"""Split an event log into periods by who claims to lead, and whether a quorum follows a leader.
+"""Split a trial's events into periods by who leads, and whether a quorum follows a leader.
 
-A log may come from someone else, so this never loads the algorithm that it names.
+The report's timeline, the player, `live` and the critical path all ask here. A log may come from
+someone else, so this never loads the algorithm that it names.
 """
 
 from bisect import bisect_right
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby, pairwise
-from operator import attrgetter
+from operator import itemgetter
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -16,20 +17,124 @@ from algorithms.model import Id, Model, Position
 from algorithms.theorem import Pulse
 from bench.trial.availability import ClusterState, group_changes
 from bench.trial.events import FAULT_EVENTS, Event, Log
-from bench.trial.execution_record import FOREVER, EventKind, FiredFault, Monitor
+from bench.trial.execution_record import (
+    FOREVER,
+    EventKind,
+    FiredFault,
+    LeadershipInterval,
+    Monitor,
+    list_acting,
+)
+from bench.trial.scenario import Scenario
+from bench.trial.two_leaders import TwoLeaders, name_two_leaders
+
+# From a time (ns) on, the leader that a quorum follows
+Service = tuple[int, LeadershipInterval | None]
 
 
 class Period(NamedTuple):
-    """An interval (ns) in which the same nodes claim to lead, with or without a quorum."""
+    """An interval (ns) in which the same nodes lead, with or without a quorum."""
 
     begin: float
     end: float
-    leaders: tuple[Id, ...]  # by seniority
+    leaders: tuple[Id, ...]  # all that act as leader, by seniority; a paused node does not
     is_served: bool  # whether a quorum follows a leader; otherwise this is downtime
+    stale: tuple[Id, ...] = ()  # those of the `leaders` that are only stale leaders
 
     @property
     def seconds(self) -> float:
         return (self.end - self.begin) / 1e9
+
+    @property
+    def two_leaders(self) -> TwoLeaders | None:
+        """Return what its leaders are called, if it has several."""
+        if len(self.leaders) < 2:
+            return None
+        return TwoLeaders.STALE_LEADER if self.stale else TwoLeaders.SPLIT_BRAIN
+
+
+class LeaderHistory:
+    """Follows the events of a trial, and says who led when, as the trial's row does.
+
+    Parameters:
+        by_majority: whether the algorithm elects by a majority of all nodes.
+    """
+
+    def __init__(self, scenario: Scenario, model: Model, by_majority: bool) -> None:
+        self.scenario = scenario
+        self.by_majority = by_majority
+        self.monitor = Monitor(scenario.ids, model)
+        self.faults = list[FiredFault]()
+
+    def follow(self, event: Event) -> None:
+        """Apply the next event. It counts from when it took effect, not when its handler began."""
+        monitor = self.monitor
+        match event.what:
+            case EventKind.EPOCH:
+                monitor.enter(event.effect_time, event.node, event.term)
+            case EventKind.ELECT:
+                monitor.elect(event.effect_time, event.node, event.leader, event.term, check=None)
+            case EventKind.TIMER:
+                monitor.fire(event.time, event.node)
+            case EventKind.CRASH:
+                monitor.die(event.time, event.node)
+            case EventKind.RECOVER:
+                monitor.recover(event.node)
+            case EventKind.PAUSE:
+                monitor.pause(event.time, event.node)
+            case EventKind.RESUME:
+                monitor.resume(event.effect_time, event.node)
+        if event.what in FAULT_EVENTS:
+            self.faults.append(_to_fired(event))
+
+    def list_periods(
+        self, begin: int, end: int, counted_from: int, is_violated: bool
+    ) -> Iterator[Period]:
+        """Yield the periods from `begin` to `end`.
+
+        The row counts from `counted_from`, and says if safety `is_violated`. Times are in ns.
+        """
+        acting = list(list_acting(self.monitor.intervals, begin, end, self.monitor.pauses))
+        services = list(self.list_services())
+        last_change, last_leader = services[-1]
+        kept_quorum = last_leader is not None and last_change <= counted_from
+        name = name_two_leaders(self.by_majority, is_violated, kept_quorum)
+
+        def read_state(interval: tuple[int, int]) -> tuple[tuple[Id, ...], bool, tuple[Id, ...]]:
+            time, _ = interval
+            _, _, leaders = acting[bisect_right(acting, time, key=itemgetter(0)) - 1]
+            _, serving = services[bisect_right(services, time, key=itemgetter(0)) - 1]
+            stale = _list_outdated(leaders, serving) if name is TwoLeaders.STALE_LEADER else []
+            return self.name_nodes(leaders), serving is not None, self.name_nodes(stale)
+
+        times = {end, *(time for time, _, _ in acting)}
+        times.update(time for time, _ in services if begin < time < end)
+        for state, group in groupby(pairwise(sorted(times)), read_state):
+            intervals = list(group)
+            yield Period(intervals[0][0], intervals[-1][1], *state)
+
+    def list_services(self) -> Iterator[Service]:
+        """Yield each change of the leader that a quorum follows."""
+        state = ClusterState(self.scenario, self.by_majority, self.monitor.model)
+        serving = None
+        yield -FOREVER, serving
+        for time, changes in group_changes(self.monitor, self.faults):
+            for change in changes:
+                state.apply(change)
+            if (now_serving := state.serving()) is not serving:
+                serving = now_serving
+                yield time, serving
+
+    def name_nodes(self, leaders: Iterable[LeadershipInterval]) -> tuple[Id, ...]:
+        return tuple(self.scenario.ids[it.position] for it in leaders)
+
+
+def _list_outdated(
+    leaders: Sequence[LeadershipInterval], serving: LeadershipInterval | None
+) -> list[LeadershipInterval]:
+    """Return all leaders but the one that a quorum follows or, without one, of the latest term."""
+    current = max(leaders, key=lambda it: (it is serving, it.key[0], it.begin), default=None)
+    return [it for it in leaders if it is not current]
 
 
 def list_periods(log: Log, by_majority: bool) -> Iterator[Period]:
@@ -38,42 +143,30 @@ def list_periods(log: Log, by_majority: bool) -> Iterator[Period]:
     `by_majority` says whether the algorithm elects by a majority of all nodes.
     """
     if not log.events:
-        return
-    events = _sort_by_effect(log.events)
-    # Open spans end with the log. One more instant tells them from those that its last event ends
-    last = replace(events[-1], time=events[-1].time + 1, what=EventKind.IDLE)
-    log = replace(log, events=[*events, last])
-    leading = [span for span in log.spans if span.kind == "leads"]
-    switches = list(_list_switches(log, by_majority))
-    times = {0, last.time, *switches, *(it.begin for it in leading), *(it.end for it in leading)}
-
-    def read_state(interval: tuple[float, float]) -> tuple[tuple[Id, ...], bool]:
-        begin, _ = interval
-        current = [span for span in leading if span.begin <= begin < span.end]
-        is_served = bisect_right(switches, begin) % 2 == 1
-        return tuple(log.scenario.ids[span.position] for span in current), is_served
-
-    for state, group in groupby(pairwise(sorted(times)), read_state):
-        intervals = list(group)
-        yield Period(intervals[0][0], intervals[-1][1], *state)
-
-
-def _sort_by_effect(events: Iterable[Event]) -> list[Event]:
-    return sorted(map(_move_to_effect, events), key=attrgetter("time"))
-
-
-def _move_to_effect(event: Event) -> Event:
-    """Time a change of leader as a row does: when the handler made it, not when it began to run."""
-    if event.what in (EventKind.ELECT, EventKind.EPOCH):
-        return replace(event, time=event.effect_time, work=0)
-    return event
+        return iter(())
+    # One more instant tells what lasts from what the last event ends
+    end = max(event.effect_time for event in log.events) + 1
+    history = _replay(log, by_majority, FOREVER)
+    return history.list_periods(0, end, log.counted_from, is_violated=log.violations > 0)
 
 
 def replay_until_end(log: Log) -> Monitor:
     """Return a monitor that has seen all that the trial's row counts."""
     end = FOREVER if log.observed_until is None else log.observed_until
-    events = [event for event in _sort_by_effect(log.events) if event.time <= end]
-    return _replay_views(replace(log, events=events))
+    return _replay(log, log.elects_by_majority, end).monitor
+
+
+def _replay(log: Log, by_majority: bool, until: int) -> LeaderHistory:
+    history = LeaderHistory(log.scenario, _read_model(log), by_majority)
+    for event in sorted(log.events, key=_get_row_time):
+        if _get_row_time(event) <= until:
+            history.follow(event)
+    return history
+
+
+def _get_row_time(event: Event) -> int:
+    """Time a change of leader as a row does: when the handler made it, not when it began to run."""
+    return event.effect_time if event.what in (EventKind.ELECT, EventKind.EPOCH) else event.time
 
 
 def find_repair(log: Log, leader: Position, until: int) -> int | None:
@@ -97,36 +190,6 @@ def find_repair(log: Log, leader: Position, until: int) -> int | None:
 
 def _to_fired(event: Event) -> FiredFault:
     return FiredFault(event.text, event.what, event.node, event.time, links=event.links)
-
-
-def _list_switches(log: Log, by_majority: bool) -> Iterator[int]:
-    """Yield the times (ns) at which downtime ends and begins, in turn."""
-    faults = [_to_fired(event) for event in log.events if event.what in FAULT_EVENTS]
-    state = ClusterState(log.scenario, by_majority, _read_model(log))
-    was_served = False
-    for time, changes in group_changes(_replay_views(log), faults):
-        for change in changes:
-            state.apply(change)
-        is_served = state.serving() is not None
-        if is_served != was_served:
-            yield time
-        was_served = is_served
-
-
-def _replay_views(log: Log) -> Monitor:
-    """Return a monitor that knows which leader each node followed, and when."""
-    monitor = Monitor(log.scenario.ids, _read_model(log))
-    for event in log.events:
-        match event.what:
-            case EventKind.EPOCH:
-                monitor.enter(event.time, event.node, event.term)
-            case EventKind.ELECT:
-                monitor.elect(event.time, event.node, event.leader, event.term, check=None)
-            case EventKind.TIMER:
-                monitor.fire(event.time, event.node)
-            case EventKind.CRASH:
-                monitor.die(event.time, event.node)
-    return monitor
 
 
 def _read_model(log: Log) -> Model:

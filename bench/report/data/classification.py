@@ -19,6 +19,7 @@ from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.fault_log import LoggedFault, count_most_down
 from bench.trial.faults.spec import read_fault
 from bench.trial.labels import MAJORITY
+from bench.trial.two_leaders import is_split_brain
 
 
 class Outcome(Enum):
@@ -52,12 +53,14 @@ def classify_trials(trials: pd.DataFrame) -> "pd.Series[str]":
     shares_term = ~is_real & mark_shared_terms(trials)
     # The harness of real systems has judged the effect, since it knows their leases and backends
     had_no_effect = trials["untested"] | (~is_real & _mark_too_short(trials))
-    # A leader that served all the time is not stale: its rival took office without a quorum
     kept_quorum = (trials["downtime_s"] == 0) & (trials["leader_changes"] == 0)
+    is_split = is_split_brain(
+        commits_alone=~trials["has_quorum"], is_violated=shares_term, kept_quorum=kept_quorum
+    )
 
     # The first rule that holds decides
     rules = {
-        Outcome.SPLIT_BRAIN: shares_term | (has_two & (kept_quorum | ~trials["has_quorum"])),
+        Outcome.SPLIT_BRAIN: (has_two | shares_term) & is_split,
         Outcome.NO_LEADER: ~mark_served(trials) | trials["livelock"].isin([True]),
         Outcome.DISAGREEMENT: ~trials["elected"] & ~mark_aborted(trials),
         Outcome.ABORTED: ~trials["elected"],

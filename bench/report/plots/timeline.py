@@ -23,7 +23,7 @@ from bench.report.plots.drawing.page_figure import (
     measure_labels,
 )
 from bench.report.plots.drawing.style import ON_OUTCOME, OUTCOME_COLOURS
-from bench.report.table.outcomes import Outcome, name_two_leaders
+from bench.report.table.outcomes import Outcome
 from bench.report.table.sections import list_sections
 from bench.runs.storage.reader import read_events
 from bench.trial.events import FAULT_EVENTS, Log
@@ -55,9 +55,8 @@ class Strip(NamedTuple):
         return list(list_periods(self.log, self.has_quorum))
 
     def classify(self, period: Period) -> Outcome:
-        if len(period.leaders) > 1:
-            # With a violation, as of a lease, a quorum has protected nothing
-            return name_two_leaders(self.has_quorum and not self.log.violations)
+        if period.two_leaders:
+            return Outcome(period.two_leaders)
         return Outcome.ONE_LEADER if period.is_served else Outcome.NO_LEADER
 
 

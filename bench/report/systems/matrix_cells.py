@@ -8,9 +8,9 @@ from bench.report.data.aggregates import NEARLY_ALL
 from bench.report.data.classification import Outcome
 from bench.report.data.measures import FAILOVER, LEADERLESS
 from bench.report.systems.fault_columns import shows_failover
-from bench.report.table.outcomes import name_two_leaders
 from bench.report.table.system_cells import SystemCell
 from bench.trial.format_names_and_units import NOT_TESTED, format_time
+from bench.trial.two_leaders import name_two_leaders
 
 STAND_IN_NOTE = "stand-in API server"
 # Seconds that have the lightest and the darkest colour
@@ -46,7 +46,7 @@ def make_matrix_cell(cell: SystemCell) -> MatrixCell:
     details = [made.detail]
     ending = cell.ending
     # Unless the cell says so already
-    if ending.duration and made.failure is not name_two_leaders(cell.has_quorum):
+    if ending.duration and made.failure is not Outcome(name_two_leaders(cell.has_quorum)):
         two = f"{ending.duration} {ending.frequency}".strip()
         made = made._replace(two=two, overlap=ending.overlap_s, is_stale=cell.has_quorum)
         details.append(f"two leaders for up to {format_time(ending.longest_overlap_s)}")

@@ -145,11 +145,6 @@ def format_length(seconds: float, has_slow_links: bool) -> str:
     )
 
 
-def name_two_leaders(has_quorum: bool) -> Outcome:
-    """Return what two leaders mean for an algorithm or a system."""
-    return Outcome.STALE_LEADER if has_quorum else Outcome.SPLIT_BRAIN
-
-
 def mark_lasting(trials: pd.DataFrame) -> "pd.Series[bool]":
     """Mark the trials that ended with several leaders. Only the trial's end limits that time."""
     # Of older rows, that is known only if each part of a graph kept its own leader
