@@ -3,6 +3,7 @@
 import math
 import re
 from collections.abc import Iterable
+from pathlib import Path
 
 LINK = re.compile(r"(?<=\]\()[^)#:\s]+(?=[)#])")  # the path of a relative Markdown link
 
@@ -20,6 +21,12 @@ def format_table(head: Iterable[str], rows: Iterable[Iterable[object]]) -> str:
         cells = [str(cell).replace("|", r"\|").replace("\n", " ") for cell in row]
         lines.append(f"| {' | '.join(cells)} |")
     return "\n".join(lines)
+
+
+def rewrite_section(page: Path, name: str, text: str) -> None:
+    """Replace what a page has between `<!-- name -->` and the next `<!-- end -->`."""
+    marked = rf"(?s)(?<=<!-- {name} -->\n).*?(?=<!-- end -->)"
+    page.write_text(re.sub(marked, lambda _: text, page.read_text(), count=1))
 
 
 def format_number(number: float) -> str:

@@ -6,7 +6,6 @@ It needs two idle cores for under three minutes. Real runs that DIRECTORY alread
 """
 
 import os
-import re
 import subprocess
 import sys
 from functools import partial
@@ -17,6 +16,7 @@ from typing import NamedTuple
 
 from bench.runs.projection.projections import CellKey, median_latencies
 from bench.runs.storage.reader import read_manifest, read_rows
+from tests.tools.docs.formatting import rewrite_section
 
 PAGE = Path(__file__).parents[3] / "bench/docs/studies/accuracy.md"
 GROUPS = {
@@ -123,8 +123,7 @@ def make_table(folder: Path) -> str:
 def main(folder: Path) -> None:
     table = make_table(folder)
     print(table)
-    marked = r"(?s)(?<=<!-- cpu-model -->\n).*?(?=<!-- end -->)"
-    PAGE.write_text(re.sub(marked, lambda _: f"\n{table}\n\n", PAGE.read_text(), count=1))
+    rewrite_section(PAGE, "cpu-model", f"\n{table}\n\n")
 
 
 if __name__ == "__main__":

@@ -5,7 +5,6 @@
 It needs network and time namespaces, and an idle machine for two minutes. Runs that DIRECTORY holds are reused.
 """
 
-import re
 import subprocess
 import sys
 from concurrent.futures import ProcessPoolExecutor
@@ -19,6 +18,7 @@ from bench.runs.storage.reader import read_manifest, read_rows
 from bench.trial.format_names_and_units import algorithm_label
 from tests import ROOT
 from tests.helpers.dask_cluster import namespace_hosts
+from tests.tools.docs.formatting import rewrite_section
 
 PAGE = ROOT / "bench/docs/studies/accuracy.md"
 ALGORITHMS = ("bully", "ring", "lamport", "chang_roberts", "randomized", "raft")
@@ -80,8 +80,7 @@ def make_table(folder: Path) -> str:
 def main(folder: Path) -> None:
     table = make_table(folder)
     print(table)
-    marked = r"(?s)(?<=<!-- hosts -->\n).*?(?=<!-- end -->)"
-    PAGE.write_text(re.sub(marked, lambda _: f"\n{table}\n\n", PAGE.read_text(), count=1))
+    rewrite_section(PAGE, "hosts", f"\n{table}\n\n")
 
 
 if __name__ == "__main__":

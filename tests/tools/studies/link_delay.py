@@ -6,7 +6,6 @@ Each trial is repeated with its own ids and seed. Without RUN, this takes the re
 its summary by size in bench/docs/studies/accuracy.md. It needs an idle machine.
 """
 
-import re
 import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -25,7 +24,7 @@ from bench.trial.format_names_and_units import format_ms
 from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 from tests import ROOT
-from tests.tools.docs.formatting import format_table
+from tests.tools.docs.formatting import format_table, rewrite_section
 
 REFERENCE = ROOT / "results" / "reference"
 PAGE = ROOT / "bench/docs/studies/accuracy.md"
@@ -86,8 +85,7 @@ def compare(results: Results) -> str:
 
 def store(summary: str) -> None:
     """Replace the summary in the manual."""
-    marked = r"(?s)(?<=<!-- link-delay -->\n).*?(?=<!-- end -->)"
-    PAGE.write_text(re.sub(marked, lambda _: f"{summary}\n", PAGE.read_text(), count=1))
+    rewrite_section(PAGE, "link-delay", f"{summary}\n")
 
 
 if __name__ == "__main__":

@@ -6,7 +6,6 @@ Two nodes on two idle cores have a machine each, so there the wall clock is righ
 its table in bench/docs/studies/accuracy.md. It needs an idle machine, and starts the busy programs itself.
 """
 
-import re
 import sys
 from tempfile import TemporaryDirectory
 
@@ -15,7 +14,7 @@ import pandas as pd
 from bench import api
 from bench._support.host.info import count_cores, cpu_name
 from tests import ROOT
-from tests.tools.docs.formatting import format_table
+from tests.tools.docs.formatting import format_table, rewrite_section
 from tests.tools.studies.virtual_clock import PAGE, busy_machine
 
 HANDLERS = {
@@ -76,8 +75,7 @@ def main() -> int:
         return 2
     text = format_medians(measure_medians())
     print(text)
-    marked = r"(?s)(?<=<!-- real-work -->\n).*?(?=<!-- end -->)"
-    PAGE.write_text(re.sub(marked, lambda _: text, PAGE.read_text(), count=1))
+    rewrite_section(PAGE, "real-work", text)
     return 0
 
 

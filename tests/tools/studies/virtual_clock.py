@@ -6,7 +6,6 @@ It rewrites its table in bench/docs/studies/accuracy.md, and exits 1 if a trial 
 simulator. It needs an idle machine, and starts the busy programs itself.
 """
 
-import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -19,7 +18,7 @@ from bench import api
 from bench._support.host.info import count_cores, cpu_name
 from bench.trial.format_names_and_units import algorithm_label
 from tests import ROOT
-from tests.tools.docs.formatting import format_table
+from tests.tools.docs.formatting import format_table, rewrite_section
 
 PAGE = ROOT / "bench/docs/studies/accuracy.md"
 TRIALS = {5: 9, 8: 9, 16: 9, 32: 9, 64: 5, 128: 1, 256: 1}  # by nodes
@@ -81,8 +80,7 @@ def main() -> int:
     agreement = f"Of {len(real)} trials, {verdicts} have the simulator's verdict, and {counts} its message count."
     text = f"{table}\n\n{agreement} Measured on {count_cores()} cores of {cpu_name()}.\n"
     print(text)
-    marked = r"(?s)(?<=<!-- virtual-clock -->\n).*?(?=<!-- end -->)"
-    PAGE.write_text(re.sub(marked, lambda _: text, PAGE.read_text(), count=1))
+    rewrite_section(PAGE, "virtual-clock", text)
     return int(verdicts < len(real))
 
 
