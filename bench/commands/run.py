@@ -148,6 +148,7 @@ def replay_and_show(
     """
     from bench.trace.causes import TOO_MANY_EVENTS, list_causes
     from bench.trace.print_or_export import save
+    from bench.trial.critical_path.find_path import find_critical_path
 
     if out is None:
         row, _, log = repeat_with_log(folder, trial, named, wants_log=not as_json)
@@ -175,7 +176,7 @@ def replay_and_show(
             difference = f"   (stored: {before})" if before != now else ""
             click.echo(f"  {column:18} {now}{difference}")
     if isinstance(row, Trial):
-        click.echo("\n".join(list_causes(log)) if log else TOO_MANY_EVENTS)
+        click.echo("\n".join(list_causes(log, find_critical_path(log))) if log else TOO_MANY_EVENTS)
     return int(row.is_broken)
 
 

@@ -6,11 +6,11 @@ from itertools import groupby
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
-from bench.trial.critical_path import CriticalPath, Part, PartKind, find_critical_path
+from bench.trial.critical_path.parts import CriticalPath, Part, PartKind
 from bench.trial.events import Log
 from bench.trial.execution_record import EventKind
 from bench.trial.failure_detector import Suspicion
-from bench.trial.format_names_and_units import format_ms
+from bench.trial.format_names_and_units import format_ms, join_names
 from bench.trial.leader_periods import list_periods
 
 # These occur in small pieces all along a path, so each is given as one sum
@@ -32,6 +32,12 @@ class Group(NamedTuple):
         return sum(part.seconds for part in self.parts)
 
     @property
+    def label(self) -> str:
+        """Return the name with the lost messages, as in `retry timer ×2 after lost Token`."""
+        lost = dict.fromkeys(send.kind for part in self.parts for send in part.lost)
+        return f"{self.name} after lost {join_names(lost)}" if lost else self.name
+
+    @property
     def kinds(self) -> str:
         """Return what its time was spent on, as in `4 hops` or `10 timers, 10 hops`."""
         words = []
@@ -45,7 +51,7 @@ def group_parts(parts: Sequence[Part]) -> list[Group]:
     """Join neighbours of one name, and sequences that repeat. `SUMMED_KINDS` are left out."""
     in_order = (part for part in parts if part.kind not in SUMMED_KINDS)
     groups = []
-    for (_, name), alike in groupby(in_order, lambda part: (part.kind, part.name)):
+    for (_, name, _), alike in groupby(in_order, lambda it: (it.kind, it.name, bool(it.lost))):
         same = list(alike)
         groups.append(Group(f"{name} ×{len(same)}" if len(same) > 1 else name, same))
     return list(_join_cycles(groups))
@@ -56,7 +62,7 @@ def _join_cycles(groups: Sequence[Group]) -> Iterator[Group]:
     names = [(group.parts[0].kind, group.name) for group in groups]
     place = 0
     while place < len(groups):
-        length, times = _find_cycle(names[place:])
+        length, times = _find_cycle(names, place)
         end = place + length * times
         name = ", ".join(group.name for group in groups[place : place + length])
         if times > 1:
@@ -65,11 +71,12 @@ def _join_cycles(groups: Sequence[Group]) -> Iterator[Group]:
         place = end
 
 
-def _find_cycle(names: Sequence[tuple[PartKind, str]]) -> tuple[int, int]:
-    """Return the length of the sequence with which the names begin, and how often it occurs."""
-    for length in range(2, min(MAX_CYCLE, len(names)) + 1):
+def _find_cycle(names: Sequence[tuple[PartKind, str]], start: int) -> tuple[int, int]:
+    """Return the length of the sequence that begins at `start`, and how often it occurs."""
+    for length in range(2, min(MAX_CYCLE, len(names) - start) + 1):
+        cycle = names[start : start + length]
         times = 1
-        while names[times * length : (times + 1) * length] == names[:length]:
+        while names[start + times * length : start + (times + 1) * length] == cycle:
             times += 1
         if times >= MIN_REPEATS:
             return length, times
@@ -86,19 +93,18 @@ def sum_parts(parts: Sequence[Part]) -> list[Group]:
     return [Group(name, own) for name, own in summed.items()]
 
 
-def list_causes(log: Log) -> list[str]:
+def list_causes(log: Log, path: CriticalPath) -> list[str]:
     """Return the lines with which the text of a trial ends.
 
     There are none for a real system, whose messages cannot be seen, or for the model checker.
     """
     if log.timeless or not log.classes:
         return []
-    return [*describe_path(log), *describe_two_leaders(log), *describe_messages(log)]
+    return [*describe_path(log, path), *describe_two_leaders(log), *describe_messages(log)]
 
 
-def describe_path(log: Log) -> Iterator[str]:
+def describe_path(log: Log, path: CriticalPath) -> Iterator[str]:
     """Yield a heading for each outage, and a line for each of its parts."""
-    path = find_critical_path(log)
     if path.why_unknown:
         yield f"The critical path is unknown: {path.why_unknown}."
     elif not path.outages:
@@ -111,7 +117,7 @@ def describe_path(log: Log) -> Iterator[str]:
         groups = [*group_parts(parts), *sum_parts(parts)]
         width = max((len(group.kinds) for group in groups), default=0)
         for group in groups:
-            yield f"{format_ms(group.seconds):>11} ms  {group.kinds:{width}}  {group.name}"
+            yield f"{format_ms(group.seconds):>11} ms  {group.kinds:{width}}  {group.label}"
     if path.lacks_agreement:
         yield "The trial ended before all nodes agreed on one leader."
 

@@ -15,7 +15,8 @@ import numpy as np
 
 from algorithms.model import Id, Position
 from bench.trace.narration import describe_without_heartbeats, find_hidden_heartbeats
-from bench.trial.critical_path import PartKind, find_critical_path
+from bench.trial.critical_path.find_path import find_critical_path
+from bench.trial.critical_path.parts import CriticalPath, PartKind
 from bench.trial.events import Event, Log, Span
 from bench.trial.execution_record import FOREVER, EventKind
 from bench.trial.format_names_and_units import (
@@ -102,9 +103,10 @@ def clamp(value: float, least: float, most: float) -> float:
 def make_diagram_data(log: Log) -> DiagramData:
     """Return the content of a trial's space-time diagram, without heartbeats."""
     scenario = log.scenario
+    path = find_critical_path(log)
     events = log.non_heartbeat_events
     if not log.timeless:  # over seconds, the timers of heartbeats would crowd out all else
-        events = [event for event, _ in describe_without_heartbeats(log)]
+        events = [event for event, _ in describe_without_heartbeats(log, path)]
     last = log.events[-1].time if log.events else 0
     moments = {0, *(event.time for event in events), log.counted_from, log.began, last}
     spans = log.list_spans(FOREVER)
@@ -122,7 +124,7 @@ def make_diagram_data(log: Log) -> DiagramData:
         log.engine_label,
     )
     subtitle = log.outcome
-    if hidden := len(find_hidden_heartbeats(log)):
+    if hidden := len(find_hidden_heartbeats(log, path)):
         subtitle += f", {hidden:,} heartbeats not shown"
     if log.timeless:
         unit = log.clock
@@ -135,7 +137,7 @@ def make_diagram_data(log: Log) -> DiagramData:
         lanes=[f"{node}{own}" for own in scenario.ids],
         marks=[*_list_marks(events, scenario.ids, places), *wrong],
         arrows=_list_arrows(events, places),
-        path=_place_path(log, places),
+        path=_place_path(log, path, places),
         title=", ".join(about),
         subtitle=subtitle,
         spans=_place_spans(spans, places, end),
@@ -240,11 +242,11 @@ def _list_arrows(events: Sequence[Event], places: TimePositions) -> list[Arrow]:
     return arrows
 
 
-def _place_path(log: Log, places: TimePositions) -> list[Line]:
+def _place_path(log: Log, path: CriticalPath, places: TimePositions) -> list[Line]:
     """Return the critical path of each outage."""
     sends = {event.message: event for event in log.events if event.what == EventKind.SEND}
     lines = []
-    for outage in find_critical_path(log).outages:
+    for outage in path.outages:
         corners = list[tuple[int, Position]]()
         for part in outage:
             if part.event is None or part.kind is PartKind.FAULT:
@@ -252,7 +254,7 @@ def _place_path(log: Log, places: TimePositions) -> list[Line]:
             event = log.events[part.event]
             if part.kind is PartKind.LINK:  # along its arrow, which joins the starts of two steps
                 corners += [(sends[event.message].time, event.peer), (event.time, event.node)]
-            elif part.kind in (PartKind.DETECTION, PartKind.TIMER):
+            elif part.kind in (PartKind.DETECTION, PartKind.TIMER, PartKind.POLL):
                 if not corners:
                     corners.append((part.begin, event.node))
                 corners.append((part.end, event.node))

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, groupby
 
 from algorithms.model import Id, Position
-from bench.trial.critical_path import PartKind, find_critical_path
+from bench.trial.critical_path.parts import CriticalPath, PartKind
 from bench.trial.events import EVENT_TEMPLATES, MESSAGE_EVENTS, REACTION_EVENTS, Event, Log
 from bench.trial.execution_record import EventKind
 from bench.trial.network.link_sets import format_links
@@ -78,15 +78,17 @@ def group_steps(described: Iterable[DescribedEvent]) -> list[list[DescribedEvent
     return moments
 
 
-def describe_without_heartbeats(log: Log) -> list[DescribedEvent]:
+def describe_without_heartbeats(log: Log, path: CriticalPath) -> list[DescribedEvent]:
     """Describe a trial's events. If it has heartbeats, omit them and timers that do no more.
 
-    Those that are parts of the critical path stay.
+    Those that its critical path names stay.
     """
     # Of a row of ticks, the last one is enough
-    ticks = groupby(_list_critical(log, PartKind.TIMER), lambda event: (event.node, event.text))
+    ticks = groupby(
+        _list_critical(log, path, PartKind.TIMER), lambda event: (event.node, event.text)
+    )
     timers = {id([*alike][-1]) for _, alike in ticks}
-    hidden = find_hidden_heartbeats(log)
+    hidden = find_hidden_heartbeats(log, path)
     events = [it for it in log.events if it.what not in MESSAGE_EVENTS or it.message not in hidden]
     steps = group_steps(describe_events(events, log.scenario.ids))
 
@@ -98,15 +100,17 @@ def describe_without_heartbeats(log: Log) -> list[DescribedEvent]:
     return list(chain.from_iterable(steps))
 
 
-def find_hidden_heartbeats(log: Log) -> frozenset[tuple[Position, int]]:
-    """Return the ids of the heartbeats that are no hop of the critical path."""
-    return log.heartbeats - {event.message for event in _list_critical(log, PartKind.LINK)}
+def find_hidden_heartbeats(log: Log, path: CriticalPath) -> frozenset[tuple[Position, int]]:
+    """Return the ids of the heartbeats that the critical path names neither as hops nor as lost."""
+    lost = [send for part in path.parts for send in part.lost]
+    return log.heartbeats - {
+        it.message for it in (*_list_critical(log, path, PartKind.LINK), *lost)
+    }
 
 
-def _list_critical(log: Log, kind: PartKind) -> list[Event]:
+def _list_critical(log: Log, path: CriticalPath, kind: PartKind) -> list[Event]:
     """List the events at which the critical path's parts of one kind end."""
-    parts = find_critical_path(log).parts
-    return [log.events[it.event] for it in parts if it.kind is kind and it.event is not None]
+    return [log.events[it.event] for it in path.parts if it.kind is kind and it.event is not None]
 
 
 def group_violations(log: Log) -> dict[int, list[str]]:

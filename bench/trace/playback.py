@@ -27,7 +27,8 @@ from bench.trace.playback_schema import (
     message_label,
     to_ms,
 )
-from bench.trial.critical_path import PartKind, find_critical_path
+from bench.trial.critical_path.find_path import find_critical_path
+from bench.trial.critical_path.parts import PartKind
 from bench.trial.events import LINK_EVENTS, REACTION_EVENTS, Event, Log, State
 from bench.trial.execution_record import EventKind
 from bench.trial.format_names_and_units import (

@@ -14,6 +14,7 @@ from bench.trace.narration import (
     find_hidden_heartbeats,
     group_violations,
 )
+from bench.trial.critical_path.find_path import find_critical_path
 from bench.trial.events import LINK_EVENTS, MESSAGE_EVENTS, Log
 from bench.trial.row import DEADLOCK
 
@@ -45,14 +46,15 @@ def format_trace(log: Log) -> str:
         what += ", virtual clock"
     counts = f"{pluralize(log.messages, 'message')}, {pluralize(log.violations, 'violation')}"
     lines = [f"{what}, seed {scenario.seed}: {end}, {counts}"]
-    if hidden := len(find_hidden_heartbeats(log)):
+    path = find_critical_path(log)
+    if hidden := len(find_hidden_heartbeats(log, path)):
         lines.append(f"{hidden} heartbeats are not shown, nor timers without another effect")
     lines.append(f"{log.clock:>20}")
 
     names = [f"node {identity}" for identity in scenario.ids]
     width = max(map(len, names))
     violations = group_violations(log)
-    for event, words in describe_without_heartbeats(log):
+    for event, words in describe_without_heartbeats(log, path):
         time = (event.time - log.began) / 1e6
         name = ""
         if event.node >= 0 and event.what not in LINK_EVENTS:
@@ -63,7 +65,7 @@ def format_trace(log: Log) -> str:
             which = f"  [{scenario.ids[source]}#{number}]"
         lines.append(f"{time:14.6f}  {name:{width}}  {words}{which}")
         lines += [f"{'':14}  {wrong}" for wrong in violations.get(id(event), ())]
-    return "\n".join([*lines, *list_causes(log), *_list_closing_lines(log)]) + "\n"
+    return "\n".join([*lines, *list_causes(log, path), *_list_closing_lines(log)]) + "\n"
 
 
 def _list_closing_lines(log: Log) -> list[str]:

@@ -169,23 +169,21 @@ def _get_row_time(event: Event) -> int:
     return event.effect_time if event.what in (EventKind.ELECT, EventKind.EPOCH) else event.time
 
 
-def find_repair(log: Log, leader: Position, until: int) -> int | None:
-    """Return the last fault event until a time (ns) before which a node could not have led.
+def list_repairs(log: Log, leader: Position) -> Iterator[int]:
+    """Yield the index of each fault event before which a node could not have led, and then can.
 
     That is the end of a fault that kept it down, paused, or apart from a quorum.
     """
     state = ClusterState(log.scenario, log.elects_by_majority, _read_model(log))
-    repair = None
     could_lead = True
     for index, event in enumerate(log.events):
-        if event.what in FAULT_EVENTS and event.time <= until:
+        if event.what in FAULT_EVENTS:
             state.apply_fault(_to_fired(event))
             absent = state.down | state.paused | state.unreachable(leader)
             can_lead = leader not in absent and log.scenario.n - len(absent) >= state.quorum
             if can_lead and not could_lead:
-                repair = index
+                yield index
             could_lead = can_lead
-    return repair
 
 
 def _to_fired(event: Event) -> FiredFault:

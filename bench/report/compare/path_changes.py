@@ -11,7 +11,8 @@ from bench.report.data.measures import DOWNTIME, LATENCY
 from bench.report.data.points import list_points
 from bench.report.data.results import Results
 from bench.report.table.explained import list_stored, read_log
-from bench.trial.critical_path import Part, PartKind, find_critical_path, name_timer
+from bench.trial.critical_path.find_path import find_critical_path
+from bench.trial.critical_path.parts import Part, PartKind, name_timer
 from bench.trial.events import Log
 from bench.trial.execution_record import EventKind
 
@@ -73,9 +74,7 @@ def _pair_parts(
     timers = _pair_timers(old, new)
     paths = []
     for log in (old, new):
-        parts = find_critical_path(log).parts
-        if change.what == LATENCY.column:  # which leaves out the first timeout
-            parts = [part for part in parts if part.kind is not PartKind.DETECTION]
+        parts = find_critical_path(log).measured_parts
         paths.append([part._replace(name=_name_part(part, kinds, timers)) for part in parts])
     return paths
 

@@ -20,7 +20,8 @@ from bench.report.table.explained import (
 )
 from bench.report.table.sections import Section, list_sections
 from bench.trace.causes import SUMMED_KINDS, Group, group_parts, sum_parts
-from bench.trial.critical_path import CriticalPath, Part, PartKind, find_critical_path
+from bench.trial.critical_path.find_path import find_critical_path
+from bench.trial.critical_path.parts import CriticalPath, Part, PartKind
 from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
     format_time,
@@ -31,13 +32,15 @@ from bench.trial.format_names_and_units import (
 COLOURS = {
     PartKind.DETECTION: "#C9CEDA",
     PartKind.TIMER: "#F3D08A",
+    PartKind.POLL: "#FAEBC8",
     PartKind.LINK: "#8FC4E6",
     PartKind.DISK: "#8FD3B0",
     PartKind.CPU: "#B5651D",
     PartKind.NODE: "#F0A8BE",
     PartKind.FAULT: "#6F7F95",
+    PartKind.IN_OFFICE: "#CDE7C4",
 }
-MAX_SINGLE_HOPS = 12  # more in a row are one block, with their number
+MAX_SINGLE_STEPS = 12  # more hops or ticks in a row are one block, with their number
 MIN_SHOWN_FRACTION = 0.04  # of its path, below which an outage or the CPU time is not named
 MAX_NAMED_GROUPS = 4  # of a run of hops
 MAX_PANELS = 6
@@ -92,7 +95,7 @@ def _is_harmless(path: CriticalPath) -> bool:
 
 def _are_alike(paths: Paths, others: Paths) -> bool:
     def name_steps(path: CriticalPath) -> list[str]:
-        return [group.name for outage in _list_visible(path) for group in _list_named(outage)]
+        return [group.label for it in _list_visible(path) for group in _list_named(it, path)]
 
     return paths.keys() == others.keys() and all(
         name_steps(path) == name_steps(others[name])
@@ -127,29 +130,38 @@ def _make_panel(cells: Results, section: Section) -> BarPanel:
             continue
         blocks = [block for outage in path.outages for block in _list_blocks(outage)]
         bars.append(Bar(label, _describe_path(path), blocks, -path.lead_in / 1e6))
-        kinds.update(part.kind for group in _list_named(path.parts) for part in group.parts)
+        kinds.update(part.kind for group in _list_named(path.parts, path) for part in group.parts)
     legend = [Patch(color=COLOURS[it], label=it.value) for it in COLOURS if it in kinds]
     unit = "election latency (ms)" if section.conditions.is_first else "downtime (ms)"
     return BarPanel(f"{section.title}, {pluralize(section.n, 'node')}", unit, bars, legend)
 
 
 def _list_blocks(outage: Sequence[Part]) -> Iterator[Block]:
-    """Yield a block for each part, but for a long run of hops only one for each kind of part."""
+    """Yield a block for each part, but for a long run only one for each kind of part."""
     # An outage without an end lasts as long as the trial was watched, which is no result
     parts = [part for part in outage if part.kind is not PartKind.NO_LEADER]
-    for _, group in groupby(parts, lambda part: part.kind in (PartKind.LINK, *SUMMED_KINDS)):
-        run = list(group)
-        hops = [part for part in run if part.kind is PartKind.LINK]
-        if len(hops) <= MAX_SINGLE_HOPS:
+    for kind, run in _split_runs(parts):
+        steps = [part for part in run if part.kind is kind]
+        if len(steps) <= MAX_SINGLE_STEPS:
             yield from (_make_block(Group(part.name, [part])) for part in run)
             continue
-        names = ", ".join(dict.fromkeys(part.name for part in hops))
-        yield _make_block(Group(names, hops))._replace(text=pluralize(len(hops), "hop"))
+        names = ", ".join(dict.fromkeys(part.name for part in steps))
+        yield _make_block(Group(names, steps))._replace(text=pluralize(len(steps), kind.value))
         yield from map(_make_block, sum_parts(run))
 
 
+def _split_runs(parts: Sequence[Part]) -> list[tuple[PartKind, list[Part]]]:
+    """Split parts into runs of one kind, such as hops or ticks, with the small pieces between."""
+    runs = list[tuple[PartKind, list[Part]]]()
+    for part in parts:
+        if not runs or part.kind not in (runs[-1][0], *SUMMED_KINDS):
+            runs.append((part.kind, []))
+        runs[-1][1].append(part)
+    return runs
+
+
 def _make_block(group: Group) -> Block:
-    tooltip = f"{group.kinds}, {group.name}: {format_time(group.seconds)}"
+    tooltip = f"{group.kinds}, {group.label}: {format_time(group.seconds)}"
     return Block(1e3 * group.seconds, COLOURS[group.parts[0].kind], tooltip)
 
 
@@ -161,11 +173,11 @@ def _list_visible(path: CriticalPath) -> list[list[Part]]:
     return visible or path.outages
 
 
-def _list_named(parts: Sequence[Part]) -> list[Group]:
-    """Return the groups of a path, and those of its sums that are large enough to be seen."""
-    # Without the detection, which would dwarf all else in an election on fast links
+def _list_named(parts: Sequence[Part], path: CriticalPath) -> list[Group]:
+    """Return the groups of some parts of a path, and the sums that are large enough to be seen."""
+    # Without detection and a first timeout, which would dwarf all else on fast links
     election = sum(part.seconds for part in parts if part.kind is not PartKind.DETECTION)
-    least = MIN_SHOWN_FRACTION * election
+    least = MIN_SHOWN_FRACTION * (election - path.lead_in / 1e9)
     return [*group_parts(parts), *(it for it in sum_parts(parts) if it.seconds >= least)]
 
 
@@ -176,16 +188,17 @@ def _describe_path(path: CriticalPath) -> str:
     if not path.parts:  # as on simulated links without a delay
         words = "no time passes" if path.is_first else "no downtime"
     else:
-        words = "; then ".join(map(_describe_outage, _list_visible(path)))
+        words = "; then ".join(_describe_outage(outage, path) for outage in _list_visible(path))
     return f"{words}; not all nodes agreed" if path.lacks_agreement else words
 
 
-def _describe_outage(parts: Sequence[Part]) -> str:
+def _describe_outage(parts: Sequence[Part], path: CriticalPath) -> str:
     if parts and parts[0].kind is PartKind.NO_LEADER:
         return "no leader until the trial ended"
     steps = list[str]()
     sums = []
-    for kinds, alike in groupby(_list_named(parts), lambda it: {part.kind for part in it.parts}):
+    named = _list_named(parts, path)
+    for kinds, alike in groupby(named, lambda it: {part.kind for part in it.parts}):
         groups = list(alike)
         if kinds.issubset(SUMMED_KINDS):
             sums += [_format_group(it._replace(name=it.parts[0].kind.value)) for it in groups]
@@ -197,7 +210,7 @@ def _describe_outage(parts: Sequence[Part]) -> str:
 def _join_hops(groups: Sequence[Group]) -> Sequence[Group]:
     """Return the groups of a run of hops, or one for all if each is single or they are many."""
     hops = [part for group in groups for part in group.parts]
-    if len(hops) == len(groups) <= MAX_SINGLE_HOPS:
+    if len(hops) == len(groups) <= MAX_SINGLE_STEPS:
         return [Group(", ".join(group.name for group in groups), hops)]
     if len(groups) > MAX_NAMED_GROUPS:
         kinds = join_names(dict.fromkeys(part.name for part in hops))
@@ -209,5 +222,5 @@ def _format_group(group: Group) -> str:
     """Format a group as in `Election ×4 (80 ms)`, where no line may break."""
     ms = 1e3 * group.seconds
     number = format_whole_ms(group.seconds) if ms >= 10 else f"{round(ms, 3):.2g}"
-    name = group.name.replace(" ×", f"{NO_BREAK}×")
+    name = group.label.replace(" ×", f"{NO_BREAK}×")
     return f"{name}{NO_BREAK}({number}{NO_BREAK}ms)"

@@ -12,7 +12,7 @@ from bench.report.plots.critical_paths import COLOURS
 from bench.report.plots.figure_spec import Place
 from bench.report.plots.render import list_figures
 from bench.runs.storage.reader import stored_events
-from bench.trial.critical_path import PartKind
+from bench.trial.critical_path.parts import PartKind
 from tests import ROOT
 from tests.helpers.figures import list_shown
 from tests.helpers.in_process import succeed
@@ -71,10 +71,10 @@ def test_a_bar_is_as_long_as_the_median_and_has_a_block_for_each_hop(bench):
     assert "objection timer (100 ms)" in read_rows(crash)["Lamport (clock)"]
 
 
-def test_the_first_timeout_of_raft_is_detection_left_of_zero(bench):
+def test_the_first_timeout_of_raft_is_a_timer_left_of_zero(bench):
     first, _ = draw(bench, "critical_paths").axes
     timeout, hop, *_ = read_blocks(first, "Raft")
-    assert timeout.get_facecolor() == Rectangle((0, 0), 1, 1, facecolor=COLOURS[PartKind.DETECTION]).get_facecolor()
+    assert timeout.get_facecolor() == Rectangle((0, 0), 1, 1, facecolor=COLOURS[PartKind.TIMER]).get_facecolor()
     assert timeout.get_x() < -250
     assert hop.get_x() == pytest.approx(0, abs=1e-6)
 

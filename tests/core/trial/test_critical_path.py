@@ -3,6 +3,7 @@
 import random
 from itertools import pairwise
 from pathlib import Path
+from statistics import median
 
 import pytest
 from msgspec.structs import replace
@@ -11,13 +12,18 @@ from algorithms import ALGORITHMS
 from bench.runs.storage.reader import read_events, read_rows, stored_events
 from bench.trace.causes import group_parts, list_causes
 from bench.trace.narration import describe_without_heartbeats
-from bench.trial.critical_path import PAUSED, Part, PartKind, find_critical_path
+from bench.trace.print_or_export import format_trace
+from bench.trial.critical_path.find_path import find_critical_path
+from bench.trial.critical_path.parts import PAUSED, Part, PartKind
 from bench.trial.events import decode_events, encode_events
 from bench.trial.execution_record import EventKind
+from tests.helpers import interventions
 from tests.helpers.critical_paths import get_explained_seconds, play, play_all, sum_by_kind
 from tests.helpers.nightly import parametrize
 
 STORED_RUNS = Path(__file__).parents[2] / "stored_runs"
+USER_ALGORITHMS = Path(__file__).parents[2] / "user_algorithms"
+MAIN_LOOP = f"{USER_ALGORITHMS}/main_loop.py"
 DETECTOR = "heartbeat:probe=all"
 FAULTS = (
     *("none", "none:for=300ms", "observe:for=300ms", "leader-crash", "crash:rank=1", "crash:random=2,within=50ms"),
@@ -30,8 +36,12 @@ FAULTS = (
 )
 
 
+def describe(log):
+    return list_causes(log, find_critical_path(log))
+
+
 def name_path(log):
-    return [group.name for group in group_parts(find_critical_path(log).parts)]
+    return [group.label for group in group_parts(find_critical_path(log).parts)]
 
 
 @parametrize("seed", [1], nightly=[2, 3, 4])
@@ -78,6 +88,13 @@ def test_the_first_timeout_of_raft_is_detection_and_a_split_vote_is_not():
     assert all(kinds.count(PartKind.DETECTION) == 1 and kinds[0] is PartKind.DETECTION for kinds in waits)
 
 
+def test_the_timeout_before_a_first_election_is_a_timer_that_the_latency_leaves_out():
+    row, log = play("raft")
+    path = find_critical_path(log)
+    assert (path.parts[0].kind, path.parts[0].name) == (PartKind.TIMER, "election timer")
+    assert sum(part.seconds for part in path.measured_parts) == pytest.approx(row.elect_s + row.agree_s)
+
+
 def test_campaigns_without_a_majority_are_a_wait_for_the_fault():
     for _, log in play_all("raft", faults="crash:leader/f1/f2,for=3s", trials=20):
         first, *_ = find_critical_path(log).parts
@@ -104,29 +121,29 @@ def test_an_outage_without_an_end_has_no_cause():
 @pytest.mark.parametrize("fault", ["crash:all", "crash:leader/f1/f2/f3/f4"])
 def test_a_cluster_without_any_node_has_no_leader(fault):
     _, log = play("ring", faults=fault)
-    assert list_causes(log) == ["No leader from 0 ms until the trial ended, and so no critical path."]
+    assert describe(log) == ["No leader from 0 ms until the trial ended, and so no critical path."]
 
 
 def test_the_text_names_a_lost_message_a_missing_agreement_and_two_leaders():
     texts = {}
     for row, log in play_all("chang_roberts,randomized", faults="leader-crash+loss:0.1", detector=DETECTOR, trials=20):
-        texts[row.serves_at_end, row.is_elected] = "\n".join(list_causes(log))
+        texts[row.serves_at_end, row.is_elected] = "\n".join(describe(log))
     assert "lost" in texts[False, False]
     assert "Critical path" not in texts[False, False]
     assert "before all nodes agreed" in texts[True, False]
     assert "agreed" not in texts[True, True]
     row, log = play("bully", faults="partition:majority,for=1s", detector=DETECTOR)
-    assert f"Two or more nodes led at the same time for {1e3 * row.overlap_s:.0f} ms." in list_causes(log)
+    assert f"Two or more nodes led at the same time for {1e3 * row.overlap_s:.0f} ms." in describe(log)
 
 
 def test_after_a_partition_the_nodes_wait_for_a_heartbeat_and_not_for_a_timeout():
     _, log = play("lamport", nodes=6, faults="partition:halves,for=1s", detector=DETECTOR)
-    assert "until the next heartbeat" in name_path(log)
+    assert "until the next heartbeat" in {part.name for part in find_critical_path(log).parts}
 
 
 def test_every_hop_and_timer_of_the_path_is_among_the_shown_events():
     for _, log in play_all("bully,raft", faults="partition:one-way,for=1s,loss:0.3", trials=3):
-        shown = {id(event) for event, _ in describe_without_heartbeats(log)}
+        shown = {id(event) for event, _ in describe_without_heartbeats(log, find_critical_path(log))}
         groups = group_parts(find_critical_path(log).parts)
         # Of a timer that fires again and again, only the last time is shown
         parts = [it.parts[-1] for it in groups if it.parts[-1].kind in (PartKind.LINK, PartKind.TIMER)]
@@ -137,7 +154,150 @@ def test_each_outage_has_its_own_path():
     _, log = play("ring", faults="cascade:2", detector=DETECTOR)
     first, second = find_critical_path(log).outages
     assert first[0].kind is second[0].kind is PartKind.DETECTION
-    assert sum("outage" in line for line in list_causes(log)) == 2
+    assert sum("outage" in line for line in describe(log)) == 2
+
+
+# -- detection -----------------------------------------------------------------------------------
+
+# The ways in which a healthy leader loses office, or a follower leaves it
+SPURIOUS = (
+    "none:for=4s+loss:0.35",
+    "none:for=2s+delay:uniform:0ms:400ms",
+    "none:for=2s+drift:0.5",
+    "crash:f1+observe:for=3s+loss:0.3",
+    "loss:0.7,on=leader,for=2s",
+    "delay:400ms,on=leader,for=2s",
+    "false-suspicion:for=2s",
+    "cut:leader-f1,for=2s",
+    "partition:one-way,for=2s",
+    "pause:f1,for=2s",
+    "crash-recover:after=2s",
+)
+
+
+@parametrize("seed", [3], nightly=[1, 2, 4])
+@pytest.mark.parametrize("fault", SPURIOUS)
+def test_detection_lasts_no_longer_than_a_timeout_and_a_hop(fault, seed):
+    algorithms = f"bully,ring,raft,zookeeper_fle,{MAIN_LOOP}"
+    for row, log in play_all(algorithms, faults=fault, seed=seed, nodes=4, detector=DETECTOR, horizon="6s"):
+        detection = [it.seconds for it in find_critical_path(log).parts if it.kind is PartKind.DETECTION]
+        assert max(detection, default=0) <= (row.max_timeout_s or row.timeout_s) + row.delta_s, row.algorithm
+
+
+def test_the_time_before_a_false_suspicion_is_that_of_a_leader_in_office():
+    played = play_all("bully", faults="none:for=5s+loss:0.4", detector=DETECTOR, trials=10)
+    paths = [find_critical_path(log).parts for _, log in played]
+    pairs = [pair for parts in paths for pair in pairwise(parts) if pair[0].kind is PartKind.IN_OFFICE]
+    assert max(in_office.seconds for in_office, _ in pairs) > 1
+    assert {(after.kind, after.name) for _, after in pairs} == {(PartKind.DETECTION, "failure detector")}
+    assert max(after.seconds for _, after in pairs) == pytest.approx(0.25)
+    assert any("Heartbeat" in {send.kind for send in after.lost} for _, after in pairs)
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "timers"),
+    [
+        ("omega", [(PartKind.DETECTION, "timer 1")]),
+        (f"{USER_ALGORITHMS}/lease.py", [(PartKind.DETECTION, "expiry timer"), (PartKind.TIMER, "collect timer")]),
+    ],
+)
+def test_only_the_timer_that_waits_for_heartbeats_is_detection(algorithm, timers):
+    _, log = play(algorithm, faults="leader-crash")
+    assert [(it.kind, it.name) for it in find_critical_path(log).parts if it.kind is not PartKind.LINK] == timers
+
+
+def test_the_wait_for_the_second_of_two_dead_leaders_is_detection_too():
+    _, log = play("omega", faults="crash:0/1", ids="ascending", param="omega.senders=leader")
+    assert [(it.kind, it.name) for it in find_critical_path(log).parts] == [
+        (PartKind.DETECTION, "timer 1"),
+        (PartKind.DETECTION, "timer 2"),
+    ]
+
+
+def test_a_timeout_in_ticks_is_detection_only_since_the_last_heartbeat():
+    for _, log in play_all(MAIN_LOOP, faults="leader-crash", trials=5):
+        detection, *_ = find_critical_path(log).parts
+        timer, ticks = detection.name.split(" ×")
+        assert (detection.kind, timer) == (PartKind.DETECTION, "tick timer")
+        assert 50 <= int(ticks) <= 101
+
+
+def test_the_wait_for_an_algorithms_next_heartbeat_after_a_heal_is_detection():
+    _, log = play("omega", faults="leader-crash+partition:halves,for=620ms", nodes=5, trials=1)
+    *_, healed = find_critical_path(log).outages
+    assert [part.kind for part in healed] == [PartKind.FAULT, PartKind.DETECTION, PartKind.LINK]
+    assert healed[1].name == "until the next heartbeat"
+
+
+# -- polls ---------------------------------------------------------------------------------------
+
+
+def test_a_poll_gives_way_to_the_message_that_it_found():
+    _, log = play(MAIN_LOOP, faults="leader-crash", latency="41ms")
+    _, *election = find_critical_path(log).parts
+    poll = "until the next tick timer"
+    assert [part.name for part in election] == ["Ask", poll, "Grant", poll, "Won", poll]
+    assert [part.seconds for part in election] == pytest.approx([0.041, 0.004] * 3)
+    assert {part.kind for part in election} == {PartKind.LINK, PartKind.POLL}
+
+
+@pytest.mark.parametrize(("algorithm", "timer"), [("bully", "answer timer"), ("zookeeper_fle", "finalize timer")])
+def test_a_timer_that_waits_for_its_whole_length_is_no_poll(algorithm, timer):
+    _, log = play(algorithm, faults="leader-crash")
+    assert (PartKind.TIMER, timer) in {(part.kind, part.name) for part in find_critical_path(log).parts}
+
+
+def test_a_vote_that_was_too_few_does_not_make_a_poll_of_the_next_timeout():
+    paths = [find_critical_path(log) for _, log in play_all("raft", faults="leader-crash+loss:0.3", trials=30)]
+    assert any(part.kind is PartKind.TIMER and part.name == "election timer" for it in paths for part in it.parts)
+    assert not any(part.kind is PartKind.POLL for path in paths for part in path.parts)
+
+
+# -- losses --------------------------------------------------------------------------------------
+
+
+def list_labels(algorithm, **options):
+    return {label for _, log in play_all(algorithm, **options) for label in name_path(log)}
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "fault", "label"),
+    [
+        ("raft", "leader-crash+loss:0.2", "heartbeat timer after lost AppendEntries"),
+        ("raft", "leader-crash+loss:0.2", "election timer after lost Vote"),
+        (f"{USER_ALGORITHMS}/ack_ring.py", "loss:0.1", "retry timer after lost Token"),
+        (MAIN_LOOP, "leader-crash+loss:0.2", "tick timer ×10 after lost Won"),
+        ("viewstamped", "leader-crash+partition:halves,for=600ms", "wait timer after lost StartViewChange"),
+    ],
+)
+def test_a_wait_names_the_message_that_loss_or_a_cut_dropped(algorithm, fault, label):
+    assert label in list_labels(algorithm, faults=fault, nodes=3 if algorithm == "raft" else 5, trials=20)
+
+
+@pytest.mark.parametrize(
+    ("param", "fault", "timer"),
+    [
+        ("lamport.mode=clock", "leader-crash+loss:0.2", "objection timer"),  # it would have run anyway
+        ("raft.spread=1", "partition:leader-alone,for=2s", "election timer"),  # a split vote, without the old leader
+    ],
+)
+def test_a_wait_names_no_lost_message_that_did_not_cause_it(param, fault, timer):
+    algorithm, _ = param.split(".")
+    paths = [find_critical_path(log) for _, log in play_all(algorithm, param=param, faults=fault, trials=20)]
+    waits = [part for path in paths for part in path.parts if (part.kind, part.name) == (PartKind.TIMER, timer)]
+    assert waits
+    assert not any(part.lost for part in waits)
+
+
+def test_a_lost_heartbeat_that_the_path_names_is_among_the_shown_events():
+    named = 0
+    for _, log in play_all("raft", faults="loss:0.4", trials=10):
+        path = find_critical_path(log)
+        shown = {event.message for event, _ in describe_without_heartbeats(log, path) if event.what == EventKind.DROP}
+        heartbeats = {send.message for part in path.parts for send in part.lost if send.kind == "Heartbeat"}
+        assert heartbeats <= shown
+        named += len(heartbeats)
+    assert named
 
 
 # -- interventions -------------------------------------------------------------------------------
@@ -190,6 +350,63 @@ def test_the_wait_for_a_slow_or_paused_node_is_no_part_of_a_hop(fault):
     assert waits == {"pause" in fault}
 
 
+@pytest.mark.parametrize("fault", ["leader-crash", "pause:leader,for=1s", "leader-crash+loss:0.2"])
+@pytest.mark.parametrize("algorithm", ["lamport", "paxos", "raft", f"{USER_ALGORITHMS}/rotation.py"])
+def test_the_path_predicts_the_effect_of_each_link_and_timer(algorithm, fault):
+    scenarios = [log.scenario for _, log in play_all(algorithm, faults=fault, detector=DETECTOR, trials=3)]
+    trials = filter(None, map(interventions.play, scenarios))
+    changes = [it for trial in trials for it in interventions.change_in_each_way(trial) if it.is_same_order]
+    assert any(change.predicted_ms for change in changes)
+    assert [change.what for change in changes if not change.is_hit] == []
+
+
+def test_links_that_are_slower_by_whole_polls_add_their_delay_for_each_hop():
+    before, after = (next(play_all(MAIN_LOOP, faults="leader-crash", latency=it, trials=2)) for it in ("21ms", "41ms"))
+    hops = sum(part.kind is PartKind.LINK for part in find_critical_path(before[1]).parts)
+    assert get_ms(*after) - get_ms(*before) == pytest.approx(20 * (hops + 1))
+
+
+def test_without_the_losses_that_it_names_an_outage_is_shorter():
+    scenarios = [log.scenario for _, log in play_all("raft", faults="leader-crash+loss:0.2", nodes=3, trials=10)]
+    gains = []
+    for trial in filter(None, map(interventions.play, scenarios)):
+        if lost := [send for part in trial.path.parts for send in part.lost]:
+            gains.append(trial.downtime_ms - interventions.play(trial.scenario, delivered=lost).downtime_ms)
+    assert median(gains) >= 50
+
+
+# -- long logs -----------------------------------------------------------------------------------
+
+
+class CountedList(list):
+    """A list that counts how many of its items are read."""
+
+    reads = 0
+
+    def __getitem__(self, index):
+        item = super().__getitem__(index)
+        self.reads += len(item) if isinstance(index, slice) else 1
+        return item
+
+    def __iter__(self):
+        for item in super().__iter__():
+            self.reads += 1
+            yield item
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "fault"), [("bully", "churn:rate=10,for={}s"), ("raft", "leader-crash+loss:0.4+observe:for={}s")]
+)
+def test_the_trace_of_a_longer_trial_reads_each_event_no_more_often(algorithm, fault):
+    def count_reads(seconds):
+        _, log = play(algorithm, faults=fault.format(seconds), nodes=3, delta="10ms", latency="1ms", horizon="30s")
+        log.events = CountedList(log.events)
+        format_trace(log)
+        return log.events.reads / len(log.events)
+
+    assert count_reads(10) < 1.3 * count_reads(2)
+
+
 # -- other logs ----------------------------------------------------------------------------------
 
 
@@ -197,7 +414,7 @@ def test_a_log_that_was_cut_short_has_no_path():
     _, log = play("ring", faults="leader-crash")
     short = replace(log, events=log.events[:-1], left_out=1)
     assert find_critical_path(short).outages == []
-    assert list_causes(short) == ["The critical path is unknown: the log was cut short."]
+    assert describe(short) == ["The critical path is unknown: the log was cut short."]
 
 
 def test_the_path_of_a_stored_log_loads_no_algorithm():

@@ -3,7 +3,8 @@
 import pytest
 
 from bench.engines.simulate.message_delays import count_message_delays
-from bench.trial.critical_path import PartKind, find_critical_path
+from bench.trial.critical_path.find_path import find_critical_path
+from bench.trial.critical_path.parts import PartKind
 from tests.helpers.critical_paths import play
 from tests.helpers.histories import History
 

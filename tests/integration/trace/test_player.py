@@ -14,7 +14,8 @@ from bench.trace.gif import render_gif
 from bench.trace.playback import make_playback
 from bench.trace.playback_schema import Flight, Playback, PlaybackStep
 from bench.trace.player import format_player
-from bench.trial.critical_path import PartKind, find_critical_path
+from bench.trial.critical_path.find_path import find_critical_path
+from bench.trial.critical_path.parts import PartKind
 from bench.trial.events import EVENT_TEMPLATES, EventKind
 from bench.trial.row import Trial
 from tests import ROOT

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from bench.engines.base.run_on_dask import Cluster
 from bench.errors import HarnessError
 from bench.runs.storage.reader import read_events, read_rows, stored_events
-from bench.trial.critical_path import find_critical_path
+from bench.trial.critical_path.find_path import find_critical_path
 from bench.trial.execution_record import StopReason
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench

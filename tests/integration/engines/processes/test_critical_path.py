@@ -2,7 +2,8 @@
 
 import pytest
 
-from bench.trial.critical_path import PAUSED, PartKind, find_critical_path
+from bench.trial.critical_path.find_path import find_critical_path
+from bench.trial.critical_path.parts import PAUSED, PartKind
 from tests.helpers.critical_paths import get_explained_seconds, play, play_all, sum_by_kind
 from tests.user_algorithms.costly import WORK_S
 
