@@ -1,0 +1,156 @@
+"""Test the critical path by intervention: change one thing, repeat the seed, and compare with its prediction.
+
+    python -m tests.tools.studies.critical_path [--seed 1] [--trials 10] [--misses] [ALGORITHM ...]
+
+Without arguments, it rewrites its tables in bench/docs/studies/accuracy.md. `--misses` lists each miss.
+"""
+
+import argparse
+import sys
+from collections import Counter
+from collections.abc import Iterator
+from concurrent.futures import ProcessPoolExecutor
+from functools import partial
+from itertools import product
+from typing import NamedTuple
+
+from algorithms import ALGORITHMS
+from bench.errors import BadInputError
+from bench.runs.options.settings import choose_settings
+from bench.runs.plan.trial_numbering import Schedule
+from bench.trace.causes import group_parts
+from bench.trial.critical_path.parts import PartKind
+from bench.trial.scenario import Scenario
+from tests import ROOT
+from tests.helpers.interventions import Change, Played, change_in_each_way, list_unnamed_losses, play
+from tests.tools.docs.formatting import format_table, rewrite_section
+
+PAGE = ROOT / "bench/docs/studies/accuracy.md"
+STYLES = [
+    *(f"tests/user_algorithms/{name}.py" for name in ("main_loop", "ack_ring", "polling", "rotation", "lease")),
+    *(f"bench/docs/programs/{name}.py" for name in ("vote", "majority_lease")),
+]
+CRASH_UNDER_LOSS = "leader-crash+loss:0.2"
+FAULTS = (
+    "leader-crash",
+    "crash:leader/f1",
+    "pause:leader,for=1s",
+    "partition:leader-alone,for=1s",
+    CRASH_UNDER_LOSS,
+    # These two are the hard cases: an outage that ends with a heal, and one that a false suspicion begins
+    "leader-crash+partition:halves,for=600ms",
+    "loss:0.9,on=leader,for=1s",
+)
+LINKS = ("20ms", "uniform:10ms:30ms")
+
+
+class Outcome(NamedTuple):
+    """One change of one trial, without its logs."""
+
+    fault: str
+    is_same_order: bool
+    is_trivial: bool
+    miss: str  # its kind, or an empty string for a hit
+    description: str
+
+
+class Findings(NamedTuple):
+    outcomes: list[Outcome]
+    deliveries: Counter[tuple[str, str]]  # by which lost messages were delivered, and what the downtime did
+
+
+def classify_miss(trial: Played, change: Change) -> str:
+    """Say which of the known limits of a prediction applies to a trial."""
+    assert change.trial is not None
+    if trial.has_polls:
+        return "a poll"
+    if any(outage[0].begin not in trial.fault_times for outage in trial.path.outages):
+        return "the outage moved"
+    if any(part.kind is PartKind.FAULT for part in trial.path.parts):
+        return "the end of a fault"
+    return "another chain"
+
+
+def describe(trial: Played, change: Change) -> str:
+    scenario = trial.scenario
+    path = "; ".join(f"{it.label} {1e3 * it.seconds:.1f}" for it in group_parts(trial.path.parts))
+    which = f"{scenario.algorithm}, {scenario.fault}, {scenario.latency}, seed {scenario.seed}, {change.what}"
+    return f"{which}: predicted {change.predicted_ms:.2f}, measured {change.measured_ms:.2f}: {path}"
+
+
+def list_deliveries(trial: Played) -> Iterator[tuple[str, str]]:
+    """Deliver the lost messages that the path names, and then instead all others of its outages."""
+    named = [send for part in trial.path.parts for send in part.lost]
+    for which, sends in (("those that the path names", named), ("all others", list_unnamed_losses(trial))):
+        if sends:
+            changed = play(trial.scenario, delivered=sends)
+            gain = trial.downtime_ms - changed.downtime_ms if changed else -1
+            yield which, "the same" if abs(gain) < 1e-3 else "shorter" if gain > 0 else "longer"
+
+
+def plan_trials(algorithm: str, fault: str, latency: str, **sampling: int) -> list[Scenario]:
+    options = {"algorithms": algorithm, "faults": fault, "latency": latency, **sampling}
+    try:
+        settings = choose_settings(options | {"engine": "simulate", "nodes": 5, "horizon": "5s"}, "default")
+    except BadInputError:  # some algorithms need the perfect detector, which reports only crashes
+        return []
+    return [planned.scenario for planned in Schedule(settings, {})]
+
+
+def study_cell(cell: tuple[str, str, str], **sampling: int) -> Findings:
+    _, fault, _ = cell
+    findings = Findings([], Counter())
+    for trial in filter(None, map(play, plan_trials(*cell, **sampling))):
+        for change in change_in_each_way(trial):
+            is_miss = change.is_same_order and not change.is_hit
+            miss, description = (classify_miss(trial, change), describe(trial, change)) if is_miss else ("", "")
+            findings.outcomes.append(Outcome(fault, change.is_same_order, change.is_trivial, miss, description))
+        if fault == CRASH_UNDER_LOSS:
+            findings.deliveries.update(list_deliveries(trial))
+    return findings
+
+
+def make_row(title: str, outcomes: list[Outcome]) -> list[str]:
+    same = [it for it in outcomes if it.is_same_order]
+    counted = [it for it in same if not it.is_trivial]
+    hits = sum(not it.miss for it in counted)
+    counts = (len(outcomes), len(same), len(counted))
+    return [title, *(f"{it:,}" for it in counts), f"{hits:,} ({hits / len(counted):.1%})" if counted else ""]
+
+
+def format_findings(outcomes: list[Outcome], deliveries: Counter[tuple[str, str]]) -> str:
+    rows = [make_row(f"`{fault}`", [it for it in outcomes if it.fault == fault]) for fault in FAULTS]
+    heads = ["fault", "changes", "same order", "of those, with an effect", "of those, within 10%"]
+    predictions = format_table(heads, [*rows, make_row("**all**", outcomes)])
+    misses = ", ".join(
+        f"{kind} ({count})" for kind, count in Counter(it.miss for it in outcomes if it.miss).most_common()
+    )
+    effects = ("shorter", "the same", "longer")
+    rows = [
+        [which, *(deliveries[which, it] for it in effects)] for which in sorted(dict(deliveries.keys()), reverse=True)
+    ]
+    losses = format_table(["lost messages that are delivered", *(f"downtime {it}" for it in effects)], rows)
+    return f"{predictions}\n\nMisses by kind: {misses or 'none'}.\n\n{losses}\n"
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("algorithms", nargs="*", default=[*ALGORITHMS, *STYLES])
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--trials", type=int, default=10)
+    parser.add_argument("--misses", action="store_true")
+    options = parser.parse_args()
+    with ProcessPoolExecutor() as pool:
+        study = partial(study_cell, seed=options.seed, trials=options.trials)
+        findings = list(pool.map(study, product(options.algorithms, FAULTS, LINKS)))
+    outcomes = [outcome for it in findings for outcome in it.outcomes]
+    if options.misses:
+        print(*sorted(f"{it.miss}: {it.description}" for it in outcomes if it.miss), sep="\n")
+    text = format_findings(outcomes, sum((it.deliveries for it in findings), Counter()))
+    print(text)
+    if not sys.argv[1:]:
+        rewrite_section(PAGE, "critical-path", text)
+
+
+if __name__ == "__main__":
+    main()
