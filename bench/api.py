@@ -207,7 +207,13 @@ def _list_classes(algorithms: object) -> list[type]:
     return [it for it in several if isinstance(it, type)]
 
 
-def benchmark_election(benchmark: Any, algorithm: str | type, **options: object) -> list[Trial]:
+def benchmark_election(
+    benchmark: Any,
+    algorithm: str | type,
+    *,
+    allow_split_brain: bool | None = None,
+    **options: object,
+) -> list[Trial]:
     """Measure an election with the `benchmark` fixture of pytest-benchmark, and return the rows.
 
     Each trial is a benchmark round, timed from the start or the fault until all live nodes agree
@@ -217,16 +223,20 @@ def benchmark_election(benchmark: Any, algorithm: str | type, **options: object)
     Parameters:
         benchmark: the fixture.
         algorithm: a name, a class, or `path/to/file.py:Class`.
+        allow_split_brain: False fails the test on any split brain, and True only on a safety
+            violation. By default, split brain fails it unless the algorithm's model allows it.
         options: the keywords of `run` that define the trials, for one size and one fault, such as
             `nodes=8, faults="leader-crash"`. The others are those of `make bench`, or of `profile`.
 
     Raises:
         BadInputError: if an option is wrong.
-        AssertionError: if a trial elects no leader, or violates a safety property.
+        AssertionError: if a trial elects no leader, violates a safety property, or has split brain
+            that is not allowed.
     """
+    __tracebackhide__ = True
     words = format_options({"trials": 20, **options, "algorithms": algorithm})
     with loading_anew(_list_classes(algorithm)):
-        return benchmark_trials(benchmark, words)
+        return benchmark_trials(benchmark, words, allow_split_brain)
 
 
 def read(folder: str | Path = "results/latest", *more: str | Path) -> Results:

@@ -6,21 +6,23 @@ from typing import Any
 
 import msgspec
 
-from bench._support.plural import pluralize
+from bench.commands.pytest_checks import describe_failed_trial, describe_split_brain
 from bench.engines.base.interface import Job
 from bench.engines.simulate.undeclared_values import warn_of_changed_values
 from bench.errors import BadInputError, ElectionBenchWarning
 from bench.runs.engine_registry import get_engine
 from bench.runs.options.profiles import check_known
+from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.projection.find_costs import find_costs
 from bench.runs.single_trial import single_trial_settings
 from bench.trial.execution_record import EventKind
 from bench.trial.fault_log import has_ending, list_targets
-from bench.trial.format_names_and_units import format_time
 from bench.trial.row import Trial
-from bench.trial.scenario import find_algorithm
-from bench.trial.undeclared_knowledge import add_knowledge_hint
+from bench.trial.scenario import Scenario
+
+# pytest then shows a failure at the line of the test, and not with the source of this module
+__tracebackhide__ = True
 
 # Columns whose medians go into `extra_info`
 COUNTS = ("messages", "announcements", "bytes", "causal_depth")
@@ -29,14 +31,19 @@ COUNTS = ("messages", "announcements", "bytes", "causal_depth")
 MIN_TIME = 1e-9
 
 
-def benchmark_trials(benchmark: Any, options: dict[str, Any]) -> list[Trial]:
+def benchmark_trials(
+    benchmark: Any, options: dict[str, Any], allow_split_brain: bool | None
+) -> list[Trial]:
     """Run the trials of one cell, and record the time of each as one round of `benchmark`."""
-    if benchmark.disabled:
-        options = options | {"trials": "1"}
-    rows = run_cell(options)
+    if not isinstance(allow_split_brain, bool | None):
+        right = "pass True or False, or leave it out to let the algorithm's model decide"
+        raise BadInputError(f"allow_split_brain cannot be {allow_split_brain!r}; {right}")
+    rows, scenario = run_cell(options)
     for row in rows:
-        check_trial(row)
-    warn_of_split_brain(rows)
+        if failure := describe_failed_trial(row):
+            raise AssertionError(failure)
+    if failure := describe_split_brain(rows, scenario, allow_split_brain):
+        raise AssertionError(failure)
 
     first = rows[0]
     info = benchmark.extra_info
@@ -57,36 +64,14 @@ def benchmark_trials(benchmark: Any, options: dict[str, Any]) -> list[Trial]:
     return rows
 
 
-def check_trial(row: Trial) -> None:
-    """Raise AssertionError unless a trial elected a leader safely, within its model or not."""
-    if row.is_elected and not row.violations and not row.is_broken:
-        return
-    reason = f"its verdict is {row.verdict}"
-    if row.violations:
-        reason += f", with two leaders ({pluralize(row.violations, 'safety violation')})"
-    if row.violations and not row.within_model:
-        reason += ", outside the algorithm's model"
-    reason = add_knowledge_hint(row.error or reason, row.algorithm)
-    raise AssertionError(f"trial {row.trial} (seed {row.seed}) failed: {reason}")
+def run_cell(options: dict[str, Any]) -> tuple[list[Trial], Scenario]:
+    """Run the trials of one algorithm, size and fault without storing them.
 
-
-def warn_of_split_brain(rows: list[Trial]) -> None:
-    """Warn if the winners of different elections led at once, which is no violation."""
-    model = find_algorithm(rows[0].algorithm).model
-    # A stale leader cannot act without its quorum, and an eventual leader promises nothing
-    if model.failures == "minority" or model.safety == "eventual":
-        return
-    if overlaps := [row.overlap_s for row in rows if row.overlap_s]:
-        what = f"split brain in {len(overlaps)} of {len(rows)} trials"
-        longest = format_time(max(overlaps))
-        warnings.warn(f"{what}, for up to {longest}", ElectionBenchWarning, 4)
-
-
-def run_cell(options: dict[str, Any]) -> list[Trial]:
-    """Run the trials of one algorithm, size and fault without storing them."""
+    Return their rows, and the scenario of the first.
+    """
     options = dict(options)
     profile = options.pop("profile", "")
-    check_known(options, "benchmark_election has been given")
+    check_known(options, "benchmark_election has been given", [*OPTIONS, "allow_split_brain"])
     settings = single_trial_settings(options, profile)
     engine = get_engine(settings.engine)
     if engine.exclusive:
@@ -98,7 +83,8 @@ def run_cell(options: dict[str, Any]) -> list[Trial]:
         rows = [row for row, _, _ in finished if isinstance(row, Trial)]
     for row in rows:
         warn_of_changed_values(planned.make(row.trial).scenario, row)
-    return sorted(rows, key=lambda row: row.trial)
+    rows.sort(key=lambda row: row.trial)
+    return rows, planned.make(rows[0].trial).scenario
 
 
 def measure_election(row: Trial) -> float | None:
@@ -141,6 +127,7 @@ def record_times(benchmark: Any, times: list[float]) -> None:
 
     A timer around a trial would include forking the nodes and reading their logs. pytest-benchmark
     has no public way to submit a duration, so the fixture gets a clock that each round advances.
+    A disabled fixture, as under pytest-xdist, records nothing.
     """
     clock = [0.0]
     remaining = iter(times)

@@ -13,8 +13,10 @@ from bench.trial.execution_record import (
     StopReason,
     TrialVerdict,
 )
+from bench.trial.fault_log import list_targets
 from bench.trial.faults.parser import Faults
 from bench.trial.faults.planner import is_covered
+from bench.trial.row import Trial
 from bench.trial.scenario import Scenario, allows_recovery
 from bench.trial.stabilization import ends_with_faulty_links, has_stabilized
 from bench.trial.withheld import Withheld, find_withheld
@@ -82,6 +84,20 @@ def meets_assumptions(model: Model, execution: Execution, scenario: Scenario) ->
     if model.timing == "synchronous" and not was_timely(execution, scenario):
         return False
     return is_covered(effective_faults(execution, scenario), model.timing, model.channels)
+
+
+def has_excluded_fault(row: Trial, scenario: Scenario) -> bool:
+    """Return whether the faults of a trial, and not just late messages, put it outside its model.
+
+    On a busy machine, any message may be late. A crash or a recovery delays none, so it is to blame
+    only if it disconnects the graph, or if the model has no recoveries.
+    """
+    if row.within_model:
+        return False
+    if any(fault.covers != "all" for fault in scenario.faults):
+        return True
+    has_recovery = bool(list_targets(row.fault_log, EventKind.RECOVER))
+    return row.disconnected or (has_recovery and not allows_recovery(scenario.node_class))
 
 
 def was_timely(execution: Execution, scenario: Scenario) -> bool:

@@ -5,7 +5,7 @@ Nothing here depends on which profile it is.
 """
 
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from difflib import get_close_matches
 from pathlib import Path
 from typing import Annotated, Any, Final
@@ -138,7 +138,7 @@ def check_fewer_trials(table: Table, profile: str) -> None:
             raise BadInputError(f"--profile: {profile!r}: {FEWER_TRIALS}: {problem}")
 
 
-def check_known(options: Iterable[str], where: str, known: Mapping[str, Option] = OPTIONS) -> None:
+def check_known(options: Iterable[str], where: str, known: Collection[str] = OPTIONS) -> None:
     """Check that `run` has all of these options. `where` begins the error message."""
     unknown = [option for option in options if option not in known]
     if not unknown:

@@ -118,7 +118,8 @@ class fault(msgspec.Struct, dict=True):  # noqa: N801 (a decorator)
     # Whether the perfect detector misses it, so that the trial needs the heartbeat detector
     needs_heartbeats: bool = False
     # Which algorithms must tolerate it. This may depend on the unnamed parameter.
-    #   all
+    #   all: it only crashes and recovers nodes
+    #   timely: all, unless it makes a hop or a clock break the assumptions of their model
     #   asynchronous: those that need no synchrony
     #   unordered: those that need no FIFO links
     #   lossy: those that tolerate unreliable links
@@ -352,7 +353,7 @@ def pause(it: FaultContext) -> FaultEffects:
     yield from it.inject_and_end(Pause(it.choice))
 
 
-@fault("slow:node=POSITION,factor=FACTOR")
+@fault("slow:node=POSITION,factor=FACTOR", covers="timely")
 def slow_down(it: FaultContext) -> FaultEffects:
     """a node handles each message late, by 0.1 ms times FACTOR (at most 1,000,000)"""
     position = it.given["node"].position
@@ -415,16 +416,19 @@ fault(
     "each message, or each packet between the servers of a real system, is delayed by LATENCY: "
     "5ms, uniform:1ms:9ms, exp:5ms, lan, one-region, five-regions or a latency file. A simulation "
     "without --cores adds LATENCY to its random delay of up to 1 ms; --latency replaces that delay",
+    covers="timely",
     applies_to=KINDS,
 )
 fault(
     "write:TIME",
     "each write to stable storage takes TIME, and delays the messages that a node sends after it",
+    covers="timely",
 )
 fault(
     "drift:DRIFT",
     "from the start of the trial, the timers of a leader run slow by this fraction (below 1), and "
     "those of all other nodes run fast: the worst case for a lease",
+    covers="timely",
 )
 fault("duplicate:PROBABILITY", "each message arrives twice with this probability", covers="lossy")
 fault(

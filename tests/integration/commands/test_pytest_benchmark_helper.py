@@ -42,7 +42,7 @@ def test_a_round_lasts_until_all_nodes_agree() -> None:
 
 def test_an_election_with_two_leaders_fails_the_test() -> None:
     benchmark = SimpleNamespace(disabled=False)
-    with pytest.raises(AssertionError, match="split"):
+    with pytest.raises(AssertionError, match="safety violation: two leaders in one election"):
         benchmark_election(benchmark, "tests.helpers.nodes:TwoLeaders", engine="simulate", trials=1)
 
 
@@ -73,15 +73,11 @@ def test_a_fault_that_causes_no_election_fails_the_test() -> None:
         record("raft", faults="pause:leader,for=20ms", trials=1, param="raft.timeout=200ms")
 
 
-def test_split_brain_between_two_elections_gets_a_warning() -> None:
-    with pytest.warns(UserWarning, match="split brain in 2 of 2 trials"):
-        record("bully", faults="cut:leader,for=2s", delta="50ms", trials=2)
-
-
-def test_a_violation_outside_the_model_fails_the_test() -> None:
+@pytest.mark.parametrize("allow", [None, True])
+def test_a_violation_outside_the_model_fails_the_test(allow: bool | None) -> None:
     lease = str(ROOT / "bench/docs/programs/majority_lease.py")
     with pytest.raises(AssertionError, match=r"safety violation.*outside the algorithm's model"):
-        record(lease, faults="cut:leader,for=2s+drift:0.3", latency="20ms", delta="50ms", trials=5)
+        record(lease, faults="cut:leader,for=2s+drift:0.3", latency="20ms", delta="50ms", allow_split_brain=allow)
 
 
 @pytest.mark.parametrize("fault", ["crash:f1", "observe:for=20ms", "false-suspicion", "crash-at:any,nth=999"])
@@ -102,8 +98,7 @@ def test_a_later_crash_of_a_follower_does_not_hide_the_failover() -> None:
 
 
 def test_a_false_suspicion_gives_the_election_and_not_its_own_length() -> None:
-    with pytest.warns(UserWarning, match="split brain"):  # the suspected leader goes on
-        times = record("chang_roberts", faults="false-suspicion:for=2s", latency="20ms", trials=1)
+    times = record("chang_roberts", faults="false-suspicion:for=2s", latency="20ms", trials=1)
     assert times == pytest.approx([0.08]), "the token passes the four other nodes"
 
 
@@ -119,6 +114,13 @@ def run_pytest(folder: Path, source: str, *options: str) -> subprocess.Completed
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     environment["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     return subprocess.run(words, cwd=folder, env=environment, capture_output=True, text=True)
+
+
+def test_a_disabled_benchmark_runs_all_trials_and_records_no_time(tmp_path: Path) -> None:
+    source = SIMULATED.format(latency="1ms").replace("benchmark_election(b", "rows = benchmark_election(b")
+    source += "    assert (len(rows), benchmark.stats) == (4, None)\n"
+    done = run_pytest(tmp_path, source, "--benchmark-disable", "-W", "error")
+    assert done.returncode == 0, done.stdout
 
 
 def read_saved(folder: Path) -> dict:
