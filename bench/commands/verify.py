@@ -81,7 +81,10 @@ budget_option = partial(one_option, default="0")
 @progress_by_clock()
 @limit_prints()
 def verify(name: str | None, engine: str | None, as_json: TextIO | None, **given: Any) -> None:
-    """Model-check that an algorithm never has two leaders, and ends every execution with one.
+    """Model-check that no election has two leaders, and that every execution ends with one.
+
+    A PASS does not rule out split brain between different elections, unless the model declares a
+    lease; `run` measures that.
 
     If it handles failures itself, random timelines of faults follow. A violation is printed and
     drawn as a short counterexample. The last line is PASS (exit code 0), FAIL (1) or

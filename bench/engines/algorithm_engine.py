@@ -299,7 +299,7 @@ def check_detectable(
 def should_keep_events(row: Trial, job: Job) -> bool:
     """Return whether to store the event log of a trial.
 
-    It is stored if the trial violated a property or had a split brain, or if it is small and was
+    It is stored if the trial shows an error or a violation, or if it is small and was
     chosen as an example.
     """
     if row.is_evidence:

@@ -21,14 +21,14 @@ SHORT_LINKS = "uniform:1us:10us"  # so that a successor loses no time
 RESTART_US = 10  # for which a grantor is down
 
 
-class SplitBrain(NamedTuple):
+class LeaseViolation(NamedTuple):
     """A trial in which two nodes held the lease."""
 
     scenario: Scenario
     when: str  # a phrase that follows "in which"
 
 
-def find_split_brain(usual: Scenario, may_crash: bool = True) -> SplitBrain | None:
+def find_lease_violation(usual: Scenario, may_crash: bool = True) -> LeaseViolation | None:
     """Return a variation of a scenario in which a lease has two holders, or None."""
     model = usual.node_class.model
     if model.safety != "lease" or usual.own_heartbeat is None or usual.n < 2:
@@ -40,7 +40,7 @@ def find_split_brain(usual: Scenario, may_crash: bool = True) -> SplitBrain | No
             trial = replace(usual, faults=parse_joined(fault), seed=trial_seed(seed, usual.n, 0))
             execution = CheckedSimulator().run(trial)
             if execution.monitor.violations and is_within_model(model, execution, trial):
-                return SplitBrain(trial, when)
+                return LeaseViolation(trial, when)
     return None
 
 

@@ -18,7 +18,7 @@ from algorithms import ALGORITHMS
 from algorithms.model import Bounds
 from algorithms.parameter import declared_properties
 from bench.oracle.checked_simulation import RUNAWAY_EVENTS, CheckedSimulator, replay_command
-from bench.oracle.lease_trials import find_split_brain
+from bench.oracle.lease_trials import find_lease_violation
 from bench.oracle.property_values import Pattern, draw_properties
 from bench.oracle.theorem_check import (
     arrangement_of,
@@ -44,7 +44,7 @@ from bench.regress.sampled.mean_comparison import format_apart
 from bench.regress.sampled.new_samples import MAX_ENDLESS_TRIALS
 from bench.trial.execution_record import COMPLETE, Execution, StopReason, TrialVerdict
 from bench.trial.faults.parser import Fault, parse_joined
-from bench.trial.judge_election import compute_outcome
+from bench.trial.judge_election import compute_outcome, name_violation
 from bench.trial.scenario import Scenario, find_algorithm, trial_seed
 
 MEAN_SIZE = 16  # nodes
@@ -240,11 +240,11 @@ def check_mean(algorithm: str) -> Iterator[ExactMeasurement]:
 def check_lease(algorithm: str) -> Iterator[ExactMeasurement]:
     """Yield a broken case if a lease has two holders in one of its worst cases."""
     for n in find_algorithm(algorithm).model.possible_sizes(LEASE_SIZES):
-        if found := find_split_brain(SampledCase(algorithm, n, "none").scenario(0)):
+        if found := find_lease_violation(SampledCase(algorithm, n, "none").scenario(0)):
             yield ExactMeasurement(
                 name=f" lease n={n}",
                 messages=None,
-                wrong=["split brain: two leaders at the same time, which its model rules out"],
+                wrong=[f"safety violation: {name_violation(is_lease=True)}"],
                 proven=False,
                 when=f"an election of {n} nodes in which {found.when}",
                 rerun=replay_command(found.scenario, "simulate"),
@@ -299,7 +299,7 @@ def check_elections(
         for failure, count in failures.most_common():
             wrong.append(f"{count} of {len(totals)} elections {failure}, though nothing fails")
     if violations and node_class.model.safety != "eventual":
-        wrong.append("split brain: two leaders in one election")
+        wrong.append(f"safety violation: {name_violation(node_class.model.safety == 'lease')}")
     wrong += false_claims[:1]
     claims = claims_of(node_class)
     bounds = claims.all if starts == "all" else claims.one

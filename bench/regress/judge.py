@@ -19,7 +19,7 @@ from bench.regress.root_cause import explain_rise
 from bench.regress.sampled.cases import list_periodic_kinds
 from bench.regress.sampled.defects import describe_defect, find_rerun
 from bench.regress.sampled.mean_comparison import format_percent_change
-from bench.regress.sampled.message_attribution import SPLIT_BRAIN
+from bench.regress.sampled.message_attribution import SAFETY_VIOLATION
 from bench.regress.sampled.new_samples import LeftOut
 from bench.regress.sampled.paired_comparison import Direction
 from bench.regress.sampled.samples import Measure
@@ -213,7 +213,7 @@ def _find_sampled_violation(measured: SampledMeasurement) -> Violation | None:
     for trials in reversed(measured.all_trials):
         if not trials.sample.defects:
             continue
-        known = trials.known.select(trials.case) - {SPLIT_BRAIN}
+        known = trials.known.select(trials.case) - {SAFETY_VIOLATION}
         # A record excuses no new case in which every election fails
         if measured.comparison is None and trials.sample.failed == 1:
             known = set()
@@ -223,14 +223,14 @@ def _find_sampled_violation(measured: SampledMeasurement) -> Violation | None:
 
 
 def _describe_defects(trials: Trials, defects: Sequence[str]) -> Violation:
-    defects = sorted(defects, key=lambda defect: defect != SPLIT_BRAIN)
+    defects = sorted(defects, key=lambda defect: defect != SAFETY_VIOLATION)
     elsewhere = {it.defect for it in trials.known.failures} - trials.known.select(trials.case)
     reasons = list[str]()
     for defect in defects:
         reason = describe_defect(trials.case, trials.sample, defect)
         reasons.append(f"{reason} (known only in other cases)" if defect in elsewhere else reason)
     rerun = find_rerun(trials.case, defects[0], trials.sample.defects[defects[0]])
-    return Violation(reasons, rerun, is_recordable=SPLIT_BRAIN not in defects)
+    return Violation(reasons, rerun, is_recordable=SAFETY_VIOLATION not in defects)
 
 
 def _count_until_stop(compared: Comparison) -> int:

@@ -18,7 +18,7 @@ from bench.regress.sampled.cases import (
 from bench.regress.sampled.grid import LARGE_SIZES, list_cases
 from bench.regress.sampled.known_failures import list_failures
 from bench.regress.sampled.mean_comparison import z_threshold
-from bench.regress.sampled.message_attribution import SPLIT_BRAIN
+from bench.regress.sampled.message_attribution import SAFETY_VIOLATION
 from bench.regress.sampled.new_samples import LeftOut, sample_new_case
 from bench.regress.sampled.samples import CountSample
 from bench.regress.sampled.stored_samples import add_message_limits, repeat_sample
@@ -106,7 +106,7 @@ class SampledGate:
         if measured.comparison is None and trials.sample.failed == 1:
             return False
         excused = self.recorded.select(trials.case) | self.recorded.unscoped
-        return trials.sample.defects.keys() <= excused - {SPLIT_BRAIN}
+        return trials.sample.defects.keys() <= excused - {SAFETY_VIOLATION}
 
 
 def record_trials(

@@ -13,6 +13,7 @@ from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.failure_detector import DirectTiming
 from bench.trial.fault_log import count_most_down
 from bench.trial.faults.spec import read_fault
+from bench.trial.judge_election import name_violation
 from bench.trial.parameter_units import split_parameters
 from bench.trial.resolve import find_variant, is_program
 from bench.trial.row import DEADLOCK, Row, SystemTrial, Trial
@@ -91,7 +92,7 @@ def describe_failure(row: Row) -> str:
     if row.error:
         return row.error
     if row.violations:
-        return "two leaders at the same time" if is_lease(row) else "two leaders in one election"
+        return name_violation(is_lease(row))
     if not isinstance(row, Trial):
         return row.verdict
     if row.stop == StopReason.HORIZON:

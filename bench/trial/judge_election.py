@@ -58,6 +58,11 @@ def compute_outcome(execution: Execution, ids: Sequence[Id], implicit: bool = Fa
     return FinalState(TrialVerdict.SPLIT if leaders & alive else TrialVerdict.NO_LEADER)
 
 
+def name_violation(is_lease: bool) -> str:
+    """Say what violates the safety property of a lease, or that of any other algorithm."""
+    return "two leaders at the same time" if is_lease else "two leaders in one election"
+
+
 def is_within_model(model: Model, execution: Execution, scenario: Scenario) -> bool:
     """Return whether the execution satisfied the assumptions of the model."""
     if execution.stop in (StopReason.ERROR, StopReason.KILLED):

@@ -19,6 +19,7 @@ from bench.engines.extremes.searched_ids import arrange_ids
 from bench.errors import reading
 from bench.oracle.checked_simulation import DECLARE_IDS
 from bench.trial.ids_initiators_seed import EXTREMES
+from bench.trial.resolve import find_variant
 from bench.trial.scenario import find_algorithm
 from bench.trial.undeclared_knowledge import add_knowledge_hint
 from bench.verify.counterexample import format_counterexample, make_counterexample_log
@@ -46,6 +47,7 @@ from bench.verify.sample_command import format_sample_command
 from bench.verify.search_report import (
     SAFETY_ONLY,
     describe_liveness_gap,
+    describe_safety_limit,
     describe_search,
     describe_typed_limits,
     list_limits,
@@ -99,6 +101,9 @@ def verify_size(options: VerifyOptions, algorithm: str, n: int, write: Write) ->
     finally:  # Ctrl-C must not cost a finished search
         for line in (*main_lines, *timelines.lines):
             write(line)
+    model = find_variant(algorithm, options.parameters.get(algorithm, {})).model
+    if found.outcome == Decision.PASS and (limit := describe_safety_limit(model)):
+        found = found._replace(limits=(limit, *found.limits))
     if found.outcome != Decision.FAIL and (typed := describe_typed_limits(options)):
         found = found._replace(limits=(typed, *found.limits))
     for limit in found.limits:

@@ -6,6 +6,7 @@ from typing import Any
 
 import msgspec
 
+from algorithms.model import Model
 from bench.errors import BadInputError
 from bench.trial.scenario import allows_recovery
 from bench.verify.describe_search_limits import (
@@ -163,6 +164,15 @@ def list_limits(summary: SearchSummary) -> Iterator[str]:
         yield terms
     for words in summary.sampled:
         yield f"only sampled: {words}"
+
+
+def describe_safety_limit(model: Model) -> str | None:
+    """Say that a model's safety property leaves room for split brain, unless it does not."""
+    if model.safety == "lease":
+        return None
+    if model.safety == "eventual":
+        return "split brain is not ruled out: the model demands one leader only in the end"
+    return "split brain is not ruled out: the leaders of different elections may overlap"
 
 
 def describe_typed_limits(options: VerifyOptions) -> str | None:

@@ -13,11 +13,11 @@ from typing import NamedTuple
 import msgspec
 
 from bench.oracle.checked_simulation import CheckedSimulator, replay_command
-from bench.oracle.lease_trials import find_split_brain
+from bench.oracle.lease_trials import find_lease_violation
 from bench.oracle.theorem_check import measure_trial
 from bench.trial.execution_record import StopReason
 from bench.trial.faults.parser import parse_joined
-from bench.trial.judge_election import may_fail
+from bench.trial.judge_election import may_fail, name_violation
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario, trial_seed
 from bench.verify.explorer.enumerate_moves import StateSpace
@@ -64,10 +64,10 @@ def find_failed_lease(options: VerifyOptions, system: StateSpace) -> FailedElect
     grantors = system.n - 1
     restarts = options.clamp("crashes", options.clamp("recoveries", grantors))
     usual = msgspec.structs.replace(system.scenario, delta=SIMULATED_DELTA, limit=MAX_MESSAGES)
-    found = find_split_brain(usual, may_crash=options.crashes > 0 and restarts == grantors)
+    found = find_lease_violation(usual, may_crash=options.crashes > 0 and restarts == grantors)
     if found is None:
         return None
-    what = f"split brain: two leaders at the same time when {found.when}"
+    what = f"{name_violation(is_lease=True)} when {found.when}"
     return FailedElection(system, what, replay_command(found.scenario, "simulate"))
 
 
@@ -96,5 +96,5 @@ def describe_end(row: Trial, is_lease: bool = False) -> str:
         limit = f"{HORIZON:,} delta or {MAX_MESSAGES:,} messages"
         return f"nodes still do not agree on a leader after {limit}"
     if row.violations:
-        return f"split brain: two leaders {'at the same time' if is_lease else 'in one election'}"
+        return name_violation(is_lease)
     return "the system is quiescent, and nodes do not agree on a leader"

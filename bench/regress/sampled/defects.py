@@ -8,10 +8,11 @@ from bench.oracle.checked_simulation import replay_command
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.message_attribution import (
     DEADLOCK,
-    SPLIT_BRAIN,
+    SAFETY_VIOLATION,
     CauseCountingSimulation,
 )
 from bench.regress.sampled.samples import CountSample, make_simulation
+from bench.trial.judge_election import name_violation
 from bench.trial.loader.tracebacks import find_user_line
 from bench.trial.undeclared_knowledge import list_timing_hints
 
@@ -26,8 +27,9 @@ def describe_defect(case: SampledCase, sample: CountSample, defect: str) -> str:
     execution = simulation.run()
     hints = list_timing_hints(case.algorithm, execution.false_suspicions)
     way_out = "".join(f" ({hint})" for hint in hints)
-    if defect == SPLIT_BRAIN:
-        return f"split brain: two leaders in {trials}, which its model rules out{way_out}"
+    if defect == SAFETY_VIOLATION:
+        violation = name_violation(simulation.node_class.model.safety == "lease")
+        return f"safety violation in {trials}: {violation}{way_out}"
     if defect == DEADLOCK:
         return f"deadlock: the nodes fall silent without an agreed leader in {trials}{way_out}"
     error = execution.error

@@ -16,7 +16,7 @@ from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.judge_election import compute_outcome, is_within_model, meets_assumptions
 from bench.trial.scenario import Scenario
 
-SPLIT_BRAIN = "split brain"
+SAFETY_VIOLATION = "safety violation"
 DEADLOCK = "deadlock"
 EVENT_WORDS = {
     ON_START: "the start",
@@ -173,7 +173,7 @@ class CauseCountingSimulation(CheckedSimulation):
     def name_defect(self) -> str | None:
         """Name what the model rules out and the trial had, or return None.
 
-        That is `SPLIT_BRAIN`, `DEADLOCK` or the class of an exception. To reach a limit is none.
+        That is `SAFETY_VIOLATION`, `DEADLOCK` or the class of an exception, but never a limit.
         """
         execution = self.execution
         model = self.node_class.model
@@ -181,7 +181,7 @@ class CauseCountingSimulation(CheckedSimulation):
             name = type(self.raised).__name__ if self.raised else "exception"
             return name if meets_assumptions(model, execution, self.scenario) else None
         if self.monitor.violations:
-            defect = SPLIT_BRAIN
+            defect = SAFETY_VIOLATION
         elif execution.stop == StopReason.QUIESCENT and model.election == "explicit":
             is_elected = compute_outcome(execution, self.scenario.ids).leader is not None
             if is_elected:

@@ -3,9 +3,10 @@
 import json
 
 import pytest
+from msgspec.structs import replace
 
 from bench.errors import BadInputError
-from bench.regress.baseline import read_baseline
+from bench.regress.baseline import read_baseline, write_baseline
 from bench.regress.exact_checks import check_bounds
 from bench.regress.root_cause import trace_to_root
 from bench.regress.sampled.cases import SampledCase
@@ -50,7 +51,7 @@ def make_gate(tmp_path, monkeypatch, capsys):
 
 def test_two_leaders_are_broken_only_within_the_model(make_gate):
     regress = make_gate(PARTITION)
-    broken = f"FAIL mine.py:Timid {PARTITION}: split brain: two leaders in "
+    broken = f"FAIL mine.py:Timid {PARTITION}: safety violation in "
     code, said = regress(source=TIMID, update=True)
     assert (code, broken in said, BASELINE.exists()) == (1, True, False)
 
@@ -58,6 +59,21 @@ def test_two_leaders_are_broken_only_within_the_model(make_gate):
     code, said = regress(source=TIMID)
     assert (code, broken in said) == (1, True), "although its counts are those of the baseline"
     assert "run this election: " in said
+    assert ("trials: two leaders in one election" in said, "split brain" in said) == (True, False)
+
+
+@pytest.mark.parametrize("name", ["split brain", "safety violation"], ids=["until 0.10.0", "today"])
+def test_no_known_failure_excuses_a_safety_violation(make_gate, name):
+    regress = make_gate(PARTITION)
+    safe = ('"lossy"', '"reliable"')
+    assert regress(*safe, source=TIMID, update=True)[0] == 0
+    entries = dict(read_baseline(BASELINE).entries)
+    key = "mine.py:Timid is"
+    entries[key] = replace(entries[key], known_failures=(name,), known_in={name: ("under a fault",)})
+    write_baseline(BASELINE, entries)
+    assert regress(*safe, source=TIMID)[0] == 0
+    code, said = regress(source=TIMID)
+    assert (code, ": safety violation in " in said) == (1, True)
 
 
 def test_two_leaders_are_broken_without_a_baseline(make_gate):
@@ -86,7 +102,7 @@ def test_an_unsafe_lease_fails_against_the_baseline_of_a_safe_one(make_gate, edi
     lease = (ROOT / "bench/docs/programs/majority_lease.py").read_text()
     assert regress(source=lease, update=True)[0] == 0
     code, said = regress(*edit, source=lease)
-    assert (code, "split brain: two leaders at the same time" in said, f"{when}\n" in said) == (1, True, True)
+    assert (code, "safety violation: two leaders at the same time" in said, f"{when}\n" in said) == (1, True, True)
 
 
 def test_a_lease_is_not_blamed_for_a_node_that_the_suite_makes_anew(make_gate):

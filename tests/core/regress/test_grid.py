@@ -153,7 +153,7 @@ SKIPS_FOLLOWER = "self.halt_after(port)\n        else"
     ("source", "fault", "edit", "says"),
     [
         (POLLING, "cut:", ("self.opinions = {}  # until the next timeout", "self.poll()"), "WORSE"),
-        (POLLING, "duplicate:", (" or port in self.votes", ""), "split brain"),
+        (POLLING, "duplicate:", (" or port in self.votes", ""), "safety violation"),
         (STOLLER, "crash:leader+", (SKIPS_FOLLOWER, SKIPS_FOLLOWER.replace("port", "self.id")), "WORSE"),
     ],
     ids=["a refused poll is repeated at once", "votes are counted, and not voters", "a failover starts again"],

@@ -18,7 +18,7 @@ def test_one_trial_has_the_settings_of_a_run(algorithm, fault):
 
 def test_a_keyword_overrides_only_its_own_value():
     typed = {"algorithms": "raft", "engine": "simulate", "latency": "3ms", "param": "raft.heartbeat=2"}
-    (row,) = run_cell(typed | {"profile": "default"})
+    (row,), _ = run_cell(typed | {"profile": "default"})
     assert (row.n, row.fault, row.link_delay) == (5, "none", "3ms")
     assert "heartbeat=2" in row.parameters
     assert "pre_vote=on" in row.parameters

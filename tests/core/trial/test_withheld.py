@@ -51,7 +51,7 @@ def test_an_algorithm_that_knows_of_the_dead_node_or_has_heartbeats_is_still_bla
     assert judge(History(algorithm, 5, dead=(1,)).row()) == ("", True, True)
 
 
-def test_split_brain_still_fails():
+def test_a_violation_still_fails():
     history = History("bully", dead=(2,))
     history.elect(1, leader=0, voters=[0])
     history.follow(2, leader=1, nodes=[1])
@@ -89,7 +89,7 @@ def test_conformance_says_what_it_does_not_check(check):
         check(STOLLER, CheckedSimulator())
 
 
-def test_split_brain_after_a_false_suspicion_names_the_way_out(tmp_path):
+def test_a_violation_after_a_false_suspicion_names_the_way_out(tmp_path):
     words = ("-a", ASYNCHRONOUS, "-n", "4", "-f", "false-suspicion", "-t", "1", "-e", "simulate", "--no-report")
     done = bench("run", "--profile", "pipes", *words, "-o", "run", cwd=tmp_path, code=1)
     assert 'declares timing="synchronous"' in done.stderr

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from tests import ROOT
 from tests.helpers.commands import bench
 from tests.helpers.user_algorithms import USER_ALGORITHMS
 
@@ -54,6 +55,16 @@ def test_an_inconclusive_search_offers_a_sample_that_passes(options: str, kept: 
 def test_an_option_that_asks_for_faults_is_named_as_a_limit() -> None:
     (system,) = run_json("verify", "-a", "ring", "-n", "2", "--crashes", "1", code=0)["systems"]
     assert system["limits"][0].startswith("no step went beyond --crashes 1;")
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "is_limited"),
+    [("bully", True), ("omega", True), (str(ROOT / "bench/docs/programs/majority_lease.py"), False)],
+    ids=["bully", "omega", "lease"],
+)
+def test_only_the_pass_of_a_lease_rules_out_split_brain(algorithm: str, is_limited: bool) -> None:
+    (system,) = run_json("verify", "-a", algorithm, "-n", "2", "--timelines", "0", code=0)["systems"]
+    assert any(it.startswith("split brain is not ruled out") for it in system["limits"]) == is_limited
 
 
 def test_conformance_lists_its_checks() -> None:
