@@ -53,7 +53,7 @@ def test_a_run_of_which_no_cell_applies_is_refused() -> None:
 
 def test_a_given_horizon_holds_without_a_quorum() -> None:
     options = {"algorithms": "raft", "nodes": "4", "faults": "cascade:2", "horizon": "22s"}
-    (row,) = run_cell(SIMULATED | options)
+    (row,), _ = run_cell(SIMULATED | options)
     assert row.no_quorum
     assert row.timeouts > 50
 
@@ -61,6 +61,6 @@ def test_a_given_horizon_holds_without_a_quorum() -> None:
 @pytest.mark.parametrize("engine", ["simulate", "processes"])
 def test_a_crash_at_any_message_hits_a_node_during_the_election(engine: str) -> None:
     options = {"algorithms": "lamport", "faults": "crash-at:any,nth=2", "engine": engine}
-    (row,) = run_cell(SIMULATED | options)
+    (row,), _ = run_cell(SIMULATED | options)
     assert "(candidate)" in row.fault_log
     assert (row.faults_fired, row.verdict) == (1, "elected")

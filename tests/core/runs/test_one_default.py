@@ -53,7 +53,7 @@ def test_a_single_trial_is_one_of_the_run_with_its_options(fault):
 
 
 def test_the_pytest_helper_has_the_links_and_the_detector():
-    (row,) = run_cell({"algorithms": "bully", "trials": "1", **CRASH})
+    (row,), _ = run_cell({"algorithms": "bully", "trials": "1", **CRASH})
     assert (row.link_delay, row.parameters) == ("20ms", "suspects=skip")
     assert row.detect_s > 0.2
 

@@ -36,6 +36,6 @@ def test_the_memory_of_a_node_is_its_own_and_not_that_of_an_earlier_algorithm() 
 def test_an_idle_cluster_sends_2n_minus_1_heartbeats_a_period() -> None:
     detector = "heartbeat:period=200ms,timeout=3s"
     options = {"algorithms": "ring", "nodes": "4", "faults": "none:for=2s", "detector": detector}
-    rows = run_cell(options | {"trials": "2", "delta": "1s"})
+    rows, _ = run_cell(options | {"trials": "2", "delta": "1s"})
     assert [row.idle_messages_s for row in rows] == pytest.approx([7 / 0.2] * 2, rel=0.2)
     assert [row.uss_kb is not None for row in rows] == [False, True]
