@@ -1,8 +1,8 @@
 """Render one trial as an HTML page to step through.
 
 It shows the nodes, the messages in flight, and a description of each step. The page is
-self-contained: `player.html` with the `Playback` embedded, and `stage.js`, which also draws live
-elections.
+self-contained: `player.html` with the `Playback` embedded, `player.js`, and `stage.js`, which also
+draws live elections.
 """
 
 from pathlib import Path
@@ -17,9 +17,9 @@ TEMPLATE_DIRECTORY = Path(__file__).parent
 
 
 def fill_template(template: Path, data: Any) -> str:
-    """Return a template with its data and the shared CSS and JavaScript embedded."""
+    """Return a template with its data and the CSS and JavaScript that it names embedded."""
     html = template.read_text(encoding="utf-8")
-    for name in ("stage.css", "stage.js"):
+    for name in ("stage.css", "stage.js", "player.css", "player.js"):
         shared = (TEMPLATE_DIRECTORY / name).read_text(encoding="utf-8")
         html = html.replace(name.upper(), shared)
     return html.replace('"TRIAL"', format_script_data(data))
