@@ -6,12 +6,12 @@ from itertools import groupby
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
+from bench.trace.leadership import list_shown_periods, name_overlap
 from bench.trial.critical_path import CriticalPath, Part, PartKind, find_critical_path
 from bench.trial.events import Log
 from bench.trial.execution_record import EventKind
 from bench.trial.failure_detector import Suspicion
 from bench.trial.format_names_and_units import format_ms
-from bench.trial.leader_periods import list_periods
 
 # These occur in small pieces all along a path, so each is given as one sum
 SUMMED_KINDS = (PartKind.DISK, PartKind.CPU, PartKind.NODE)
@@ -150,11 +150,14 @@ def _describe_endless(log: Log, outage: Part) -> Iterator[str]:
 
 
 def describe_two_leaders(log: Log) -> Iterator[str]:
-    """Yield for how long several nodes led, which is no downtime and so on no path."""
-    periods = list_periods(log, log.elects_by_majority)
-    overlap = sum(it.seconds for it in periods if len(it.leaders) > 1 and it.end > log.began)
-    if overlap > MIN_OVERLAP_S and not log.left_out:
-        yield f"Two or more nodes led at the same time for {format_ms(overlap)} ms."
+    """Yield for how long several nodes led, and what the row calls that. It is on no path."""
+    overlaps = [it for it in list_shown_periods(log) if name_overlap(log, it)]
+    seconds = log.overlap_s
+    if seconds is None and not log.left_out:  # an older log
+        seconds = sum(it.seconds for it in overlaps)
+    if overlaps and seconds and seconds > MIN_OVERLAP_S:
+        what = "A stale leader" if overlaps[0].stale else "Split brain"
+        yield f"{what} for {format_ms(seconds)} ms."
 
 
 def describe_messages(log: Log) -> Iterator[str]:

@@ -27,7 +27,8 @@ from bench.trace.diagram_layout import (
     clamp,
     make_diagram_data,
 )
-from bench.trial.events import Log, Span
+from bench.trace.spans import Span
+from bench.trial.events import Log
 
 
 class MarkStyle(NamedTuple):

@@ -16,7 +16,8 @@ import numpy as np
 from algorithms.model import Id, Position
 from bench.trace.narration import describe_without_heartbeats, find_hidden_heartbeats
 from bench.trial.critical_path import PartKind, find_critical_path
-from bench.trial.events import Event, Log, Span
+from bench.trace.spans import Span, list_spans
+from bench.trial.events import Event, Log
 from bench.trial.execution_record import FOREVER, EventKind
 from bench.trial.format_names_and_units import (
     algorithm_label,
@@ -107,8 +108,8 @@ def make_diagram_data(log: Log) -> DiagramData:
         events = [event for event, _ in describe_without_heartbeats(log)]
     last = log.events[-1].time if log.events else 0
     moments = {0, *(event.time for event in events), log.counted_from, log.began, last}
-    spans = log.list_spans(FOREVER)
-    # A real process leads again only once it has caught up with a pause, which is no event
+    spans = list_spans(log, FOREVER)
+    # A real process leads only once its handler has won, or it has caught up with a pause
     moments.update(int(time) for span in spans for time in (span.begin, span.end))
     moments.discard(FOREVER)
     places, silences = compress_time_axis(sorted(moments))

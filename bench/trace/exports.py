@@ -7,6 +7,7 @@ import msgspec
 
 from algorithms.model import Position
 from bench.trace.narration import describe_events
+from bench.trace.spans import list_spans
 from bench.trial.events import Log
 from bench.trial.execution_record import EventKind
 
@@ -98,7 +99,8 @@ def _list_flows(log: Log) -> Iterator[TraceEntry]:
 
 def _list_spans(log: Log) -> Iterator[TraceEntry]:
     """Yield a begin and an end for each interval in which a node led, was paused or was down."""
-    for number, span in enumerate(log.spans):
+    last = max((event.effect_time for event in log.events), default=0)
+    for number, span in enumerate(list_spans(log, last)):
         place: TraceEntry = {
             "cat": span.kind,
             "name": span.kind,

@@ -19,7 +19,7 @@ from algorithms.model import Id
 from bench.plotting.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.trace.diagram import CRASH_COLOUR, INK, KIND_COLOURS
 from bench.trace.playback import make_playback
-from bench.trace.playback_schema import Flight, Playback, PlaybackStep
+from bench.trace.playback_schema import Flight, Leadership, Playback, PlaybackStep
 from bench.trial.events import Log
 
 FRAMES_PER_STEP = 5
@@ -109,8 +109,9 @@ def draw_step(axis: Axes, playback: Playback, places: Sequence[Point], step: int
         states[position].state = "down"
     for done in playback.steps[:step]:
         states[done.node] = done
+    leadership = next(it for it in reversed(playback.leaderships) if it.step <= step)
     for position, identity in enumerate(playback.ids):
-        draw_node(axis, places[position], radius, identity, states[position])
+        draw_node(axis, places[position], radius, identity, states[position], leadership)
 
     latest = playback.steps[step - 1]
     text = latest.text
@@ -128,14 +129,31 @@ def draw_step(axis: Axes, playback: Playback, places: Sequence[Point], step: int
     # A long trial skips steps, so the first violation stays in view
     wrong = next((done for done in playback.steps[:step] if done.mark == "wrong"), None)
     if wrong is not None:
-        words = textwrap.fill(wrong.text.rpartition("\n")[2], 32)
-        box = {"facecolor": WHITE, "edgecolor": CRASH_COLOUR}
-        axis.text(0, 0, words, size=9, color=CRASH_COLOUR, ha="center", va="center", bbox=box)
-    said = textwrap.fill(text.partition("\n")[0], 62, max_lines=2)
+        draw_note(axis, wrong.text.rpartition("\n")[2], CRASH_COLOUR)
+    elif leadership.name:
+        draw_note(axis, leadership.text, INK if leadership.stale else CRASH_COLOUR)
+    if latest.mark == "wrong":
+        text = text.partition("\n")[0]
+    said = textwrap.fill(text.replace("\n", ". "), 62, max_lines=2)
     axis.text(-1.34, -1.35, said, size=9.5, va="top", linespacing=1.3)
 
 
-def draw_node(axis: Axes, place: Point, radius: float, identity: Id, state: PlaybackStep) -> None:
+def draw_note(axis: Axes, text: str, colour: str) -> None:
+    """Write a text in a box between the nodes."""
+    box = {"facecolor": WHITE, "edgecolor": colour}
+    words = textwrap.fill(text, 32)
+    axis.text(0, 0, words, size=9, color=colour, ha="center", va="center", bbox=box)
+
+
+# A node is drawn from its place, its own view and that of the row
+def draw_node(  # noqa: PLR0913
+    axis: Axes,
+    place: Point,
+    radius: float,
+    identity: Id,
+    state: PlaybackStep,
+    leadership: Leadership,
+) -> None:
     """Draw a node in its current state."""
     face = "#F3F4F6"
     edge = GREY
@@ -147,9 +165,13 @@ def draw_node(axis: Axes, place: Point, radius: float, identity: Id, state: Play
         alpha = 0.4
         ink = CRASH_COLOUR
     role = ""
-    if state.leader == identity:
+    if identity in leadership.stale:
+        role = "stale leader"
+    elif identity in leadership.leaders:
         face = "#FFC20A"
         role = "leads"
+    elif state.leader == identity:
+        role = "thinks it leads"
     elif state.leader:
         role = f"follows {state.leader}"
 

@@ -3,6 +3,7 @@
 from bisect import bisect_right
 from collections import defaultdict, deque
 from collections.abc import Mapping, Sequence
+from itertools import pairwise
 from operator import attrgetter
 
 import msgspec
@@ -10,6 +11,7 @@ import msgspec
 from algorithms import ALGORITHMS
 from algorithms.model import Id, Position
 from bench.engines.base.node_state_history import replay_states
+from bench.trace.causes import describe_two_leaders
 from bench.trace.narration import (
     DescribedEvent,
     describe_events,
@@ -17,9 +19,11 @@ from bench.trace.narration import (
     group_steps,
     group_violations,
 )
+from bench.trace.playback_leaders import LEADERSHIP_EVENTS, list_leaderships
 from bench.trace.playback_schema import (
     CriticalHop,
     Flight,
+    Leadership,
     LinkCut,
     Playback,
     PlaybackStep,
@@ -93,6 +97,7 @@ class PlaybackBuilder:
         self.kinds = {kind: place for place, kind in enumerate(log.classes)}
         self.setup = 0  # steps before the measured election
         self.shown = dict[int, int]()  # the step that shows an event, by the number of the event
+        self.changes = list[tuple[Event, int]]()  # the events that may change who leads, with steps
 
         # The state after the latest step
         self.latest = dict[Position, PlaybackStep]()  # the last step of each node
@@ -100,7 +105,6 @@ class PlaybackBuilder:
         self.cuts_of = defaultdict[str, list[LinkCut]](list)  # in force, by the text of the fault
         self.ever_down = set(log.scenario.dead)  # positions that were ever down
         self.election = 1  # the latest
-        self.leaders = set[Position]()  # the nodes that lead
 
         # The variables of the nodes
         states = node_states(log)
@@ -151,6 +155,10 @@ class PlaybackBuilder:
             if log.settled and first.time < log.counted_from:
                 self.setup = len(self.steps)
         self.end()
+        leaderships = list_leaderships(log, self.steps, self.changes)
+        self.note_overlaps(leaderships)
+        if critical := [number for number, it in enumerate(self.steps, 1) if it.is_critical]:
+            self.jumps["critical path"] = critical
 
         scenario = log.scenario
         by_hand = any(fault.name == "strike" for fault in scenario.faults)
@@ -164,12 +172,20 @@ class PlaybackBuilder:
             setup=self.setup,
             kinds=list(self.kinds),
             steps=self.steps,
+            leaderships=leaderships,
             flights=self.flights,
             timers=list_timers(log, self.states, self.shown, self.steps),
             cuts=self.cuts,
             jumps=dict(self.jumps),
             path=self.list_critical_hops(),
         )
+
+    def note_overlaps(self, leaderships: Sequence[Leadership]) -> None:
+        """Add a jump to each step with which split brain or a stale leader begins, or spreads."""
+        for before, after in pairwise(leaderships):
+            has_grown = not set(after.leaders) <= set(before.leaders)
+            if after.name and (has_grown or not before.name):
+                self.jumps[after.name.value].append(after.step)
 
     def list_critical_hops(self) -> list[CriticalHop]:
         """List the hops of the critical path. A heartbeat among them has no flight."""
@@ -198,7 +214,10 @@ class PlaybackBuilder:
     def end(self) -> None:
         """Add the outcome as the last step; messages still in flight arrive after it."""
         time = self.steps[-1].time if self.steps else 0
-        self.steps.append(PlaybackStep(-1, time, self.log.outcome))
+        lines = [self.log.outcome]
+        if not self.log.timeless:
+            lines += describe_two_leaders(self.log)
+        self.steps.append(PlaybackStep(-1, time, "\n".join(lines)))
         for flight in self.in_flight.values():
             if not flight.arrives and flight.target not in self.ever_down:
                 flight.ended = len(self.steps) + STEPS_TO_FADE
@@ -244,6 +263,8 @@ class PlaybackBuilder:
         self.shown[number] = len(self.steps)
         for event, _ in moment:
             self.apply_event(event, step, before)
+            if event.what in LEADERSHIP_EVENTS:
+                self.changes.append((event, len(self.steps)))
             for words in self.violations.get(id(event), ()):
                 step.text += f"\n{words}"
                 step.mark = "wrong"
@@ -256,7 +277,6 @@ class PlaybackBuilder:
             step.changes = changes
         if node >= 0:
             self.latest[node] = step
-            self.track_leader(step)
 
     def has_no_effect(self, moment: DescribedStep, number: int) -> bool:
         """Return whether a step is a delivery that is known to change nothing."""
@@ -313,15 +333,6 @@ class PlaybackBuilder:
             else:
                 changes |= variables
         return None if node in self.unknown else changes
-
-    def track_leader(self, step: PlaybackStep) -> None:
-        """Add a jump to the latest step if it begins or widens a split brain."""
-        if step.leader != self.ids[step.node] or step.state == "paused":
-            self.leaders.discard(step.node)
-        elif step.node not in self.leaders:
-            if self.leaders:
-                self.note_jump("split brain")
-            self.leaders.add(step.node)
 
     # -- messages and links ----------------------------------------------------------------------
 

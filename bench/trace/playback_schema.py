@@ -16,6 +16,7 @@ import msgspec
 from algorithms.model import Id, Position
 from bench.trial.events import Log, State
 from bench.trial.execution_record import EventKind
+from bench.trial.two_leaders import TwoLeaders
 
 # Message fields that can serve as a label, in order of preference
 LABEL_FIELDS = (
@@ -90,6 +91,16 @@ class CriticalHop(msgspec.Struct, array_like=True):
     sent: int
 
 
+class Leadership(msgspec.Struct, array_like=True):
+    """Who leads from a step on, as the trial's row has it."""
+
+    step: int  # its number, from 1; of several with one step, the last counts
+    leaders: tuple[Id, ...] = ()  # a node that is paused or still catches up is not among them
+    stale: tuple[Id, ...] = ()  # those of the `leaders` that are only stale leaders
+    name: TwoLeaders | None = None  # of several leaders, if the row counts them
+    text: str = ""  # names them, as in `split brain: 4 and 5 lead`
+
+
 class Playback(msgspec.Struct, kw_only=True):
     """Everything that the player shows."""
 
@@ -102,6 +113,7 @@ class Playback(msgspec.Struct, kw_only=True):
     # Kinds of messages, always in the same order for one algorithm, whether they were sent or not
     kinds: list[str]
     steps: list[PlaybackStep]  # the last one says how it ended
+    leaderships: list[Leadership]  # in order; the first is of step 0
     flights: list[Flight]
     timers: list[PendingTimer]
     cuts: list[LinkCut]

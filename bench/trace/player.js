@@ -28,6 +28,8 @@ const flights = read(
 const timers = read(trial.timers, "node", "name", "begin", "end", "since", "due"),
   cuts = read(trial.cuts, "begin", "end", "links"),
   path = read(trial.path, "source", "target", "sent");
+const leaderships = read(trial.leaderships, "step", "leaders", "stale", "name", "text"),
+  leadership = step => leaderships.findLast(it => it.step <= step);
 
 // what each step changes: [name, before, after]; variables that never change are not shown
 const known = ids.map(() => ({})),
@@ -59,6 +61,13 @@ function stand(step) {
         facts: changes && state !== "down" ? { ...now[node].facts, ...changes } : {},
       };
   }
+  const { leaders, stale } = leadership(step);
+  ids.forEach((id, position) => {
+    const it = now[position];
+    it.stale = stale.includes(id) && it.state !== "down";
+    if (leaders.includes(id)) it.leader = id;
+    else it.believes = it.leader === id;
+  });
   return now;
 }
 
@@ -79,7 +88,7 @@ function showNodes(step, now) {
     const told = [
       ["role", role(it, node.id)],
       ["role", it.state === "paused" ? "is paused" : ""],
-      ["term", repeated && it.term ? `election ${it.term}` : ""],
+      ["term", repeated && it.term && !it.stale ? `election ${it.term}` : ""],
       ["timer", waiting.has(position) ? " " : ""],
     ].filter(([, text]) => text);
     if (position === acting && steps[step - 1].mark === "swallowed")
@@ -232,10 +241,13 @@ function showTimers(time) {
 // -- what is said ------------------------------------------------------------------------------------------------------
 
 const log = $("ol"),
-  items = [];
+  LOOKS = { "split brain": "alarm", "stale leader": "warning" };
+let told = 0; // how many steps the log has
 
 function tell(step) {
-  const { node, time, text, leader, state, news, mark } = steps[step],
+  const { node, time, text, state, news, mark } = steps[step],
+    { leaders, stale } = leadership(step + 1),
+    leads = leaders.includes(ids[node]) && !stale.includes(ids[node]),
     item = document.createElement("li"),
     when = document.createElement("time");
   const who = document.createElement(node < 0 ? "span" : "b"),
@@ -263,10 +275,7 @@ function tell(step) {
       );
     item.append(more);
   }
-  item.className =
-    step === last - 1
-      ? "end"
-      : mark || state || (leader !== null && leader === ids[node] ? "leads" : "");
+  item.className = step === last - 1 ? "end" : mark || state || (leads ? "leads" : "");
   item.classList.toggle("critical", steps[step].critical);
   item.addEventListener("click", () => seek(step + 1));
   return item;
@@ -274,15 +283,15 @@ function tell(step) {
 
 function show(step) {
   const now = stand(step),
-    leading = now.filter((it, position) => it.leader === ids[position]).length,
+    { name, text } = leadership(step),
     notes = [];
   showNodes(step, now);
   showLinks(step, now);
   showBundles(step);
   if (step < setup) notes.push(["set-up: its messages do not count"]);
   if (cuts.some(({ begin, end }) => begin <= step && step < end))
-    notes.push(["network partition", "alarm"]);
-  if (leading > 1) notes.push([`${leading} leaders at once`, "alarm"]);
+    notes.push(["network partition"]);
+  if (name) notes.push([text, LOOKS[name]]);
   if (steps.slice(0, step).some(({ changes }) => changes === null))
     notes.push(["not all variables are known"]);
   $("#notes").replaceChildren(
@@ -296,10 +305,8 @@ function show(step) {
   $("#count").textContent = `${counted.length} of ${flights.filter(({ counts }) => counts).length}`;
   $("#at").value = step;
   $("#at").setAttribute("aria-valuetext", steps[step - 1]?.text ?? "start");
-  const from = Math.max(0, step - 200);
-  log.replaceChildren(
-    ...steps.slice(from, step).map((_, place) => (items[from + place] ??= tell(from + place))),
-  );
+  for (; told > step; told--) log.lastChild.remove();
+  for (; told < step; told++) log.append(tell(told));
   log.scrollTop = log.scrollHeight;
 }
 
@@ -419,27 +426,19 @@ for (const [kind, name] of trial.kinds.entries()) {
   entry.append(dot, `${name} `, document.createElement("b"));
   $("#kinds").append(entry);
 }
-const latest = new Map();
-steps.forEach((step, place) => {
-  const { node, leader, state, text } = step,
-    before = latest.get(node),
-    leads = node >= 0 && leader === ids[node];
-  const name =
-    state !== (before?.state ?? "")
-      ? state || "back"
-      : leads && before?.leader !== leader
-        ? "leads"
-        : /^(links are|network is part|partition heals)/.test(text)
-          ? "cut"
-          : "";
-  latest.set(node, step);
-  if (name)
-    $("#marks").append(
-      Object.assign(document.createElement("i"), {
-        className: name,
-        style: `left: ${(100 * (place + 1)) / last}%`,
-      }),
-    );
+function addMark(step, className) {
+  const style = `left: ${(100 * step) / last}%`;
+  $("#marks").append(Object.assign(document.createElement("i"), { className, style }));
+}
+const states = new Map();
+steps.forEach(({ node, state }, place) => {
+  if (state !== (states.get(node) ?? "")) addMark(place + 1, state || "back");
+  states.set(node, state);
+});
+for (const step of [...(trial.jumps.partition ?? []), ...(trial.jumps.heal ?? [])])
+  addMark(step, "");
+leaderships.forEach(({ step, leaders }, place) => {
+  if (leaders.some(id => !leaderships[place - 1].leaders.includes(id))) addMark(step, "leads");
 });
 $("#at").max = last;
 $("#speed").value =

@@ -37,14 +37,11 @@ def format_trace(log: Log) -> str:
     the messages by type follow.
     """
     scenario = log.scenario
-    end = f"elected {log.leader}"
-    if log.leader is None:
-        end = log.verdict.replace("_", " ")
     what = f"{log.label or scenario.algorithm}, n={scenario.n}, {scenario.fault}, {log.engine}"
     if scenario.virtual_clock:
         what += ", virtual clock"
     counts = f"{pluralize(log.messages, 'message')}, {pluralize(log.violations, 'violation')}"
-    lines = [f"{what}, seed {scenario.seed}: {end}, {counts}"]
+    lines = [f"{what}, seed {scenario.seed}: {log.ending}, {counts}"]
     if hidden := len(find_hidden_heartbeats(log)):
         lines.append(f"{hidden} heartbeats are not shown, nor timers without another effect")
     lines.append(f"{log.clock:>20}")

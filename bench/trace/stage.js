@@ -106,9 +106,10 @@ function way(source, target) {
   return part => [from[0] + part * (to[0] - from[0]), from[1] + part * (to[1] - from[1])];
 }
 
-function role({ leader, state, term, stale }, id) {
+function role({ leader, state, term, stale, believes }, id) {
   if (state === "down") return "is down";
   if (stale) return term ? `stale leader, term ${term}` : "stale leader";
+  if (believes) return "thinks it leads"; // but does not act, as while it is paused
   return leader === id
     ? "leads"
     : leader
@@ -118,11 +119,11 @@ function role({ leader, state, term, stale }, id) {
         : "";
 }
 
-function pose(position, { leader, state, stale }) {
+function pose(position, { leader, state, stale, believes }) {
   // the look of a node: whom it follows, and whether it runs
   const node = nodes[position],
-    leads = leader === node.id && state !== "down",
-    follows = place.has(leader) && !leads && state !== "down";
+    leads = leader === node.id && state !== "down" && !believes,
+    follows = place.has(leader) && leader !== node.id && state !== "down";
   const office = stale ? "stale" : leads ? "leads" : "";
   set(node.group, { class: `node ${state} ${office} ${follows ? "follows" : ""}` });
   if (!follows) return;

@@ -14,6 +14,7 @@ from bench.trial.availability import (
 from bench.trial.execution_record import FOREVER, EventKind, Execution, FiredFault, StoredWord
 from bench.trial.faults.cut_shapes import leaves_majority, read_links
 from bench.trial.scenario import Scenario
+from bench.trial.two_leaders import TwoLeaders, name_two_leaders
 
 STEP_DOWN_TIMEOUTS = 2  # within which an old leader may step down, as etcd's does
 MIN_CUT_TIMEOUTS = 4  # a shorter cut ends before a failover and that step could
@@ -77,9 +78,10 @@ def classify_cut(
     was_served = all(it.serving == states[0].serving for it in states)
 
     has_two = any(len(it.leaders) > 1 for it in _select_during(history, begin, FOREVER))
+    name = name_two_leaders(has_quorum)
     # The first rule that holds decides
     rules = {
-        CutOutcome.SPLIT_BRAIN: has_two and not has_quorum,
+        CutOutcome.SPLIT_BRAIN: has_two and name is TwoLeaders.SPLIT_BRAIN,
         CutOutcome.KEEPS_CHANGING: is_unsettled,
         CutOutcome.NO_LEADER: states[-1].serving is None,
         CutOutcome.STALE_LEADER: max(overlaps, default=0) > tolerated,

@@ -8,7 +8,8 @@ this module and no engine.
 Format history
     1  first version; `work` came later, and is 0 in older logs. So did `links`, which
        `_add_links` works out for them. Older logs count their violations, but lack `wrong_steps`.
-       They also lack `late`, `disk`, `duration`, `set_by`, `by_majority` and `observed_until`
+       They also lack `late`, `disk`, `duration`, `set_by`, `by_majority`, `observed_until`,
+       `overlap_s` and `guard`
 """
 
 import gzip
@@ -34,6 +35,8 @@ from bench.trial.execution_record import (
     Execution,
     FiredFault,
     Monitor,
+    StopReason,
+    TrialVerdict,
     classify,
     name_kinds,
 )
@@ -42,7 +45,7 @@ from bench.trial.faults.catalogue import partition_of
 from bench.trial.faults.partitions import resolve_links
 from bench.trial.faults.plan import Cut, Leader
 from bench.trial.faults.whom import Roles
-from bench.trial.format_names_and_units import ENGINE_LABELS
+from bench.trial.format_names_and_units import ENGINE_LABELS, format_ms
 from bench.trial.labels import own_label
 from bench.trial.network.link_sets import Links, are_among
 from bench.trial.row import Trial
@@ -135,15 +138,6 @@ class Event(msgspec.Struct, array_like=True):
         return self.text.partition("(")[0]
 
 
-class Span(msgspec.Struct):
-    """An interval in which a node leads, is paused or is down, as `kind` says."""
-
-    position: Position
-    begin: float
-    end: float
-    kind: str
-
-
 class State(msgspec.Struct, array_like=True):
     """The changes in a node after an event."""
 
@@ -188,6 +182,8 @@ class Log(msgspec.Struct, kw_only=True):
     # Whether a quorum is a majority of all nodes, and not of the live ones; older logs do not say
     by_majority: bool | None = None
     observed_until: int | None = None  # where the row's downtime stops counting (ns), if known
+    overlap_s: float | None = None  # as of the row, if known
+    guard: str = ""  # as of the row
     error: str = ""  # that ended the trial, with its node named by id
     wrong_steps: list[WrongStep] = []  # one for each violation whose event was kept, in order
     # State changes by event index, or None if they were not computed
@@ -210,11 +206,7 @@ class Log(msgspec.Struct, kw_only=True):
         """Return a one-line summary of how the trial ended."""
         if self.timeless:
             return self.verdict
-        words = [self.verdict.replace("_", " ")]
-        if self.leader:
-            words = [f"elected {self.leader}"]
-        if self.error:
-            words = [self.short_error]
+        words = [self.ending]
         if self.is_deadlock:
             words.append("deadlock")
         if self.classes:  # messages of real systems cannot be seen
@@ -226,9 +218,36 @@ class Log(msgspec.Struct, kw_only=True):
         return ", ".join(words)
 
     @property
-    def short_error(self) -> str:
-        """Return the error without its details, as in `node 2 raised IndexError`."""
-        return re.split(r": |\n", self.error)[0]
+    def ending(self) -> str:
+        """Return the verdict in words or, if the trial was stopped without one, what happened."""
+        if self.error:  # without its details, as in `node 2 raised IndexError`
+            return re.split(r": |\n", self.error)[0]
+        if self.leader:
+            return f"elected {self.leader}"
+        if self.verdict != TrialVerdict.UNKNOWN:
+            return self.verdict.replace("_", " ")
+        if self.guard:
+            return f"stopped at the limit of {self.guard}"
+        if self.stop != StopReason.HORIZON:
+            return "aborted"
+        return self.describe_unfinished()
+
+    def describe_unfinished(self) -> str:
+        """Say why an election was still running when its time was up, or else for how long."""
+        down = set(self.scenario.dead)
+        for event in self.events:
+            if event.what == EventKind.CRASH:
+                down.add(event.node)
+            elif event.what == EventKind.RECOVER:
+                down.discard(event.node)
+        n = self.scenario.n
+        if len(down) == n and not self.left_out:
+            return "all nodes are down"
+        if self.elects_by_majority and 2 * len(down) >= n and not self.left_out:
+            return f"no majority left ({len(down)} of {n} nodes are down)"
+        if not self.observed_until:
+            return "election not finished"
+        return f"election not finished after {format_ms((self.observed_until - self.began) / 1e9)} ms"
 
     @property
     def wrong_events(self) -> list[tuple[Event, str]]:
@@ -291,59 +310,6 @@ class Log(msgspec.Struct, kw_only=True):
         for event in self.events:
             if event.what not in MESSAGE_EVENTS or event.message not in hidden:
                 found.append(event)
-        return found
-
-    @property
-    def spans(self) -> list[Span]:
-        """Return when each node led, was paused or was down; open spans end with the log."""
-        return self.list_spans(self.events[-1].time if self.events else 0)
-
-    # Splitting it would hide the list of events that begin and end a span
-    def list_spans(self, last: int) -> list[Span]:  # noqa: C901
-        """Return the spans, of which the open ones end at the time `last` (ns).
-
-        A paused node does not lead. It leads again once it has caught up, if it still can.
-        """
-        found: list[Span] = []
-        current: dict[tuple[Position, str], Span] = {}
-
-        def note(position: Position, kind: str, holds: bool, time: int) -> None:
-            """Open or close a span if `holds` has changed."""
-            began = current.get((position, kind))
-            if holds and began is None:
-                span = Span(position, time, last, kind)
-                current[position, kind] = span
-                found.append(span)
-            elif began is not None and not holds:
-                began.end = time
-                del current[position, kind]
-
-        for position in self.scenario.dead:
-            note(position, "down", True, 0)
-        winners = set[Position]()  # nodes that consider themselves the leader
-        paused = set[Position]()
-        caught_up = dict[Position, int]()  # when each node had, after its last pause
-        for event in self.events:
-            node = event.node
-            match event.what:
-                case EventKind.ELECT if event.leader == self.scenario.ids[node]:
-                    winners.add(node)
-                case EventKind.ELECT | EventKind.EPOCH:
-                    winners.discard(node)
-                case EventKind.CRASH:
-                    winners.discard(node)
-                    paused.discard(node)
-                    note(node, "down", True, event.time)
-                case EventKind.RECOVER:
-                    note(node, "down", False, event.time)
-                case EventKind.PAUSE:
-                    paused.add(node)
-                case EventKind.RESUME:
-                    paused.discard(node)
-                    caught_up[node] = event.effect_time
-            note(node, "paused", node in paused, event.time)
-            leads = node in winners and node not in paused
-            note(node, "leads", leads, max(event.time, caught_up.get(node, 0)))
         return found
 
 
@@ -437,6 +403,8 @@ def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario
         is_deadlock=row.is_deadlock,
         by_majority=elects_by_majority(scenario),
         observed_until=observed_until,
+        overlap_s=row.overlap_s,
+        guard=row.guard,
         error=describe_error(row.error, scenario),
         wrong_steps=wrong_steps,
         events=kept,

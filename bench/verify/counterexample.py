@@ -9,6 +9,7 @@ import msgspec
 from algorithms.model import Id, Position
 from bench.engines.base.node_state_history import replay_states
 from bench.trace.narration import DescribedEvent, describe_events, format_step, name_by_ids
+from bench.trial.availability import elects_by_majority
 from bench.trial.events import Event, Log
 from bench.trial.execution_record import EventKind, classify, name_kinds
 from bench.verify.explorer.enumerate_moves import StateSpace
@@ -67,10 +68,13 @@ def make_counterexample_log(walk: Walk, system: StateSpace) -> Log:
         verdict=name_by_ids(walk.violation or "", scenario.ids),
         stop="",
         leader=None,
-        violations=0,
+        violations=int(walk.violates_safety),
         messages=sum(classes[event.kind] != "detector" for event in sends),
         classes=classes,
         left_out=0,
+        is_implicit=scenario.node_class.model.election == "implicit",
+        topology=scenario.node_class.model.topology,
+        by_majority=elects_by_majority(scenario),
         events=events,
     )
     log.states = replay_states(log)

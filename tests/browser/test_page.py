@@ -32,7 +32,7 @@ def test_the_button_plays_the_chosen_election(page: Any, by: str) -> None:
     player.get_by_text("Ring, 5 nodes, pause:leader").first.wait_for()
     player.locator("li").nth(3).wait_for()  # it plays by itself
     page.keyboard.press("Escape")
-    assert page.locator(".stage").count() == 0
+    page.locator(".stage").wait_for(state="detached")
     assert button.evaluate("button => button === document.activeElement")
 
 

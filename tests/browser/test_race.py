@@ -9,12 +9,13 @@ import pytest
 from bench.report.systems.failover_race import Racer, StoredTimes
 from bench.report.systems.race_svg import format_race
 from bench.runs.storage.reader import read_rows
+from bench.trial.two_leaders import TwoLeaders
 from tests import ROOT
 
 
 def test_the_film_is_one_small_drawing_of_ten_seconds(tab: Any, tmp_path: Path) -> None:
     lanes = [
-        Racer(f"<{name}>", name, {"leader-crash": StoredTimes(1, time, 0)})
+        Racer(f"<{name}>", name, {"leader-crash": StoredTimes(1, time, 0, TwoLeaders.SPLIT_BRAIN)})
         for name, time in (("a", 0.5), ("b", 7), ("c", -1))
     ]
     (tmp_path / "race.svg").write_text(film := format_race(lanes))

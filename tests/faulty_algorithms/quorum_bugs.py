@@ -43,6 +43,13 @@ class CountsRefusals(Raft):
         super().on_vote(port, Vote(msg.term, True) if type(msg) is Vote else msg)
 
 
+class NeedsNoQuorum(Raft):
+    """Wins with its own vote."""
+
+    def is_majority(self, others: int) -> bool:
+        return True
+
+
 class ForgetsOnRepeat(Raft):
     """Frees its vote when a request arrives twice, which matters only if another timer is early."""
 

@@ -8,10 +8,12 @@ from typing import NamedTuple
 import pandas as pd
 
 import bench.services as services
+from bench.report.data.classification import Outcome, mark_outcome
 from bench.report.data.grouping import map_faults, mark_faults
 from bench.trial.execution_record import TrialVerdict
 from bench.trial.format_names_and_units import MIN_DISPLAYED_TIME_S
 from bench.trial.parameter_units import split_parameters
+from bench.trial.two_leaders import TwoLeaders
 
 BUTTONS = {  # what a reader can do to every leader, by the kind of fault
     "leader-crash": "Crash every leader",
@@ -25,7 +27,8 @@ class StoredTimes(NamedTuple):
 
     trial: int
     nobody: float  # the failover time; -1 if the system fails, and no trial stands for it
-    two: float  # the split brain after that; -1 if it lasted until the trial ended
+    two: float  # the time with two leaders after that; -1 if it lasted until the trial ended
+    name: TwoLeaders  # what those are called
 
 
 class Racer(NamedTuple):
@@ -34,7 +37,6 @@ class Racer(NamedTuple):
     name: str
     decides: str  # the setting that decides how long it takes
     runs: dict[str, StoredTimes]  # by the keys of `BUTTONS`
-    needs_quorum: bool = False  # whether a second leader is a stale one
 
 
 def list_racers(trials: pd.DataFrame) -> list[Racer]:
@@ -47,7 +49,7 @@ def list_racers(trials: pd.DataFrame) -> list[Racer]:
     for (name, parameters), own in valid.groupby(["algorithm", "parameters"], sort=False):
         if runs := _choose_trials(own):
             decides = find_deciding_setting(str(name), str(parameters))
-            rows.append(Racer(str(name), decides, runs, bool(own["has_quorum"].any())))
+            rows.append(Racer(str(name), decides, runs))
     if len(rows) < 2:
         return []
     met = {hit for row in rows for hit in row.runs}
@@ -92,9 +94,7 @@ def _choose_failure(trials: pd.DataFrame) -> StoredTimes:
         failed = trials
     split = failed["verdict"] == TrialVerdict.SPLIT
     several = bool(2 * split.sum() > len(failed))
-    alike = failed.loc[split == several, "trial"]
-    trial = int(alike.iloc[0])
-    return StoredTimes(trial, nobody=-1, two=-1 if several else 0)
+    return _time_first(failed[split == several], nobody=-1, two=-1 if several else 0)
 
 
 def choose_trial(trials: pd.DataFrame) -> StoredTimes:
@@ -102,10 +102,16 @@ def choose_trial(trials: pd.DataFrame) -> StoredTimes:
     times = pd.concat([_list_gaps(trials), trials["overlap_s"]], axis="columns").fillna(0.0)
     distances = (times - times.median()).abs()
     nearest = distances.sum(axis=1).argmin()
-    trial = trials["trial"].iloc[nearest]
     found = times.to_numpy()[nearest]
     nobody, two = found.round(4).tolist()
-    return StoredTimes(int(trial), nobody, two)
+    return _time_first(trials.iloc[nearest:], nobody, two)
+
+
+def _time_first(trials: pd.DataFrame, nobody: float, two: float) -> StoredTimes:
+    """Give the first of some trials its times (s), and call two leaders as its outcome does."""
+    is_split = mark_outcome(trials, Outcome.SPLIT_BRAIN).iloc[0]
+    name = TwoLeaders.SPLIT_BRAIN if is_split else TwoLeaders.STALE_LEADER
+    return StoredTimes(int(trials["trial"].iloc[0]), nobody, two, name)
 
 
 def find_deciding_setting(name: str, parameters: str) -> str:

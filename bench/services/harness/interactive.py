@@ -86,7 +86,8 @@ class LiveSystem(LiveTrialClient[TrialResult]):
             classes={},
             left_out=0,
             states={},
-            events=events,
+            # A leader is seen to have stepped down only later
+            events=sorted(events, key=lambda event: event.time),
         )
 
     def request_stop(self) -> None:

@@ -105,7 +105,7 @@ class FaultWording:
 def describe_failure(trial: TimelineTrial, row: Trial, log: Log) -> tuple[str, str]:
     """Return what went wrong in a few words, and the details."""
     if row.error:
-        return log.short_error, log.error
+        return log.ending, log.error
     if row.violations:
         step = next((it.text for it in log.wrong_steps), "two leaders: later than the log reaches")
         what, _, details = step.partition(": ")

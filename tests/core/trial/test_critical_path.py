@@ -116,7 +116,7 @@ def test_the_text_names_a_lost_message_a_missing_agreement_and_two_leaders():
     assert "before all nodes agreed" in texts[True, False]
     assert "agreed" not in texts[True, True]
     row, log = play("bully", faults="partition:majority,for=1s", detector=DETECTOR)
-    assert f"Two or more nodes led at the same time for {1e3 * row.overlap_s:.0f} ms." in list_causes(log)
+    assert f"Split brain for {1e3 * row.overlap_s:.0f} ms." in list_causes(log)
 
 
 def test_after_a_partition_the_nodes_wait_for_a_heartbeat_and_not_for_a_timeout():

@@ -22,7 +22,8 @@ from bench.plotting.figure_style_and_save import save_figure
 from bench.runs.storage.reader import read_events, stored_events
 from bench.trace.diagram import Arrow, DiagramData, Mark, draw_space_time, make_diagram_data, plot_space_time
 from bench.trace.print_or_export import format_perfetto, format_shiviz, format_trace, show
-from bench.trial.events import Event, Log, Span, decode_events, encode_events
+from bench.trace.spans import Span, list_spans
+from bench.trial.events import Event, Log, decode_events, encode_events
 from bench.trial.measure_row import make_row
 from tests.helpers.commands import bench
 from tests.helpers.traces import BEATS, FAULTS, plan_trial, real, simulated
@@ -54,7 +55,7 @@ def check_causality(log: Log) -> None:
             sequences[event.node] += 1
             assert event.sequence == sequences[event.node]
     assert [event.time for event in log.events] == sorted(event.time for event in log.events)
-    for span in log.spans:
+    for span in list_spans(log, log.events[-1].time):
         inside = [e for e in log.events if e.node == span.position and span.begin < e.time < span.end]
         assert span.kind == "leads" or inside == [], span
 

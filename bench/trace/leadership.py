@@ -1,0 +1,29 @@
+"""Say who led when in a trace, and which overlaps of leaders its row counts."""
+
+from collections.abc import Iterator
+
+from bench.trial.events import Log
+from bench.trial.leader_periods import Period, list_periods
+from bench.trial.two_leaders import TwoLeaders
+
+
+def list_shown_periods(log: Log) -> Iterator[Period]:
+    """Yield the periods that the views of a trial show; a new one begins with the measurement."""
+    periods = list(list_periods(log, log.elects_by_majority))
+    for period in periods:
+        if period.begin < log.began:
+            yield period._replace(end=min(period.end, log.began))
+        if period.end <= log.began:
+            continue
+        measured = period._replace(begin=max(period.begin, log.began))
+        ends_trial = period is periods[-1] and not log.left_out
+        # On real processes, the row leaves out what only the machine adds, as when it wakes the
+        # holder of an expired lease late. The events cannot tell
+        if log.overlap_s == 0 and not ends_trial:
+            measured = measured._replace(leaders=period.leaders[-1:], stale=())
+        yield measured
+
+
+def name_overlap(log: Log, period: Period) -> TwoLeaders | None:
+    """Return what the leaders of a shown period are called, if the row counts them as several."""
+    return period.two_leaders if period.begin >= log.began else None
