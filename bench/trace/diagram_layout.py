@@ -15,8 +15,8 @@ import numpy as np
 
 from algorithms.model import Id, Position
 from bench.trace.narration import describe_without_heartbeats, find_hidden_heartbeats
-from bench.trial.critical_path import PartKind, find_critical_path
 from bench.trace.spans import Span, list_spans
+from bench.trial.critical_path import PartKind, find_critical_path
 from bench.trial.events import Event, Log
 from bench.trial.execution_record import FOREVER, EventKind
 from bench.trial.format_names_and_units import (

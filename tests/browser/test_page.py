@@ -36,6 +36,24 @@ def test_the_button_plays_the_chosen_election(page: Any, by: str) -> None:
     assert button.evaluate("button => button === document.activeElement")
 
 
+@pytest.mark.parametrize(("width", "height"), [(1366, 768), (1280, 720), (375, 667)])
+def test_the_player_fits_the_screen_and_the_space_bar_pauses_it(page: Any, width: int, height: int) -> None:
+    page.set_viewport_size({"width": width, "height": height})
+    page.locator("#faults summary").click()
+    page.locator("#traces form button").click()
+    player = page.locator(".stage iframe").element_handle().content_frame()
+    player.wait_for_function("typeof goal === 'number' && goal === last")
+    for control in ("#back", "#play", "#next", "#at", "#speed", "#side p"):
+        box = player.locator(control).bounding_box()
+        assert 0 <= box["x"] <= width - box["width"], control
+        assert 0 <= box["y"] <= height - box["height"], control
+    player.evaluate("seek(0)")
+    page.keyboard.press(" ")
+    assert player.evaluate("goal === last")
+    page.get_by_role("button", name="Close").click()
+    page.locator(".stage").wait_for(state="detached")
+
+
 # -- real systems ----------------------------------------------------------------------------------------------------
 
 

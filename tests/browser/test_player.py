@@ -10,11 +10,12 @@ from bench.runs.storage.reader import read_events
 from bench.trace.print_or_export import show
 from tests import ROOT
 from tests.browser.readable import find_unreadable
+from tests.helpers.critical_paths import play
 from tests.helpers.nightly import parametrize
-from tests.helpers.traces import simulated
+from tests.helpers.traces import BEATS, simulated
 
 RUN = ROOT / "tests" / "stored_runs" / "classics"
-TRIAL = 53  # the leader is paused, and two lead at once
+TRIAL = 53  # the leader is paused, and another is elected
 # Pixels of the smallest text by the width of the screen; the widest is that of a lecture hall
 LEAST_LETTERS = {1920: 19, 1280: 12, 844: 10, 390: 10}
 SCREENS = [(1280, 800, "dark"), (390, 844, "light")]
@@ -82,8 +83,8 @@ def test_it_steps(player: Any, forward: Callable[[Any], None], back: Callable[[A
 def test_the_slider_leads_to_any_step(player: Any) -> None:
     both = player.evaluate("steps.findIndex(step => step.leader === 4) + 1")
     player.locator("#at").fill(str(both))
-    assert player.inner_text("#notes") == "2 leaders at once"
-    assert player.locator(".leads .id").all_text_contents() == ["5", "4"]
+    assert player.inner_text("#notes") == "", "a leader that is paused does not lead"
+    assert player.locator("#stage .leads .id").all_text_contents() == ["4"]
     assert player.locator("li").count() == both
     player.click("li:first-child")
     assert player.input_value("#at") == "1"
@@ -148,8 +149,13 @@ def test_each_jump_leads_to_what_it_says(tab: Any, tmp_path: Path) -> None:
     page.click("#jumps button:text-is('partition')")
     assert page.locator("#stage .cut").count() == 8
     assert "network partition" in page.inner_text("#notes")
-    page.click("#jumps button:text-is('split brain')")
-    assert page.locator("#stage .leads").count() == 2
+    page.click("#jumps button:text-is('stale leader')")
+    assert (page.locator("#stage .leads").count(), page.locator("#stage .stale").count()) == (1, 1)
+    stale = page.text_content("#stage .stale .id")
+    assert page.locator("#stage .role", has_text="stale leader, term 1").count() == 1
+    assert f"stale leader: {stale}, term 1" in page.inner_text("#notes")
+    assert page.locator(".alarm").count() == 0
+    assert "split brain" not in page.inner_text("body")
     page.click("#jumps button:text-is('heal')")
     assert (page.locator("#stage .cut").count(), page.locator("#stage .healed").count()) == (0, 8)
     page.keyboard.press("ArrowRight")
@@ -164,3 +170,49 @@ def test_a_broadcast_among_many_is_drawn_as_one(tab: Any, tmp_path: Path) -> Non
     assert page.locator(".bundle").count() <= 16
     assert page.locator(".flight").count() <= 1
     assert page.locator(".link").count() == 0
+
+
+def test_split_brain_is_red_and_the_last_step_says_for_how_long(tab: Any, tmp_path: Path) -> None:
+    trial = ("bully", 5, "partition:leader-alone,for=400ms", BEATS)
+    page = open_player(tab, tmp_path, *trial)
+    page.click("#jumps button:text-is('split brain')")
+    assert page.locator(".alarm").all_inner_texts() == ["split brain: 4 and 5 lead"]
+    assert page.locator("#stage .leads").count() == 2
+    page.keyboard.press("End")
+    assert page.locator(".alarm").count() == 0
+    assert f"Split brain for {1e3 * simulated(*trial).overlap_s:.0f} ms." in page.inner_text("li.end")
+
+
+def test_a_paused_leader_that_steps_down_as_it_resumes_raises_no_alarm(tab: Any, tmp_path: Path) -> None:
+    page = open_player(tab, tmp_path, "raft", 5, "pause:leader,for=40ms")
+    look = "[document.querySelector('#notes').textContent, document.querySelectorAll('#stage .leads').length]"
+    seen = page.evaluate(f"steps.slice(setup).map((_, place) => (seek(setup + place + 1), {look}))")
+    assert {tuple(it) for it in seen} == {("", 0), ("", 1)}
+    assert "split brain" not in page.inner_text("#jumps")
+    page.click("#jumps button:text-is('resume')")
+    assert page.locator("#stage .role", has_text="thinks it leads").count() == 1
+
+
+def test_it_says_that_no_majority_is_left(tab: Any, tmp_path: Path) -> None:
+    show(play("raft", faults="cascade:3", horizon="10s")[1], tmp_path / "election.html")
+    tab.goto((tmp_path / "election.html").as_uri())
+    tab.keyboard.press("End")
+    assert tab.inner_text("li.end").startswith("no majority left (3 of 5 nodes are down)")
+
+
+def test_the_log_keeps_the_critical_path_among_twenty_nodes(tab: Any, tmp_path: Path) -> None:
+    page = open_player(tab, tmp_path, "bully", 20, "leader-crash")
+    page.keyboard.press("End")
+    assert page.evaluate(STEPS) == page.evaluate("last") > 400
+    assert page.locator("li.critical").count() == page.evaluate("steps.filter(step => step.critical).length") > 1
+    page.click("#jumps button:text-is('critical path')")
+    assert page.locator("li.critical:last-child").count() == page.locator("li.critical").count() == 1
+
+
+@pytest.mark.parametrize("size", [(375, 667), (667, 375)])
+def test_a_phone_has_the_unit_and_the_legend(tab: Any, tmp_path: Path, size: tuple[int, int]) -> None:
+    tab.set_viewport_size(dict(zip(("width", "height"), size, strict=True)))
+    page = open_player(tab, tmp_path, "bully", 5, "leader-crash")
+    legend = page.get_by_text("ms since the fault · bold: the critical path")
+    assert legend.is_visible()
+    assert page.evaluate("[document.documentElement.scrollWidth, document.documentElement.scrollHeight]") == [*size]

@@ -6,11 +6,13 @@ from xml.etree import ElementTree
 
 import pytest
 
+from bench.report.page.html_report import build_report
 from bench.report.systems.failover_race import Racer, StoredTimes
 from bench.report.systems.race_svg import format_race
 from bench.runs.storage.reader import read_rows
 from bench.trial.two_leaders import TwoLeaders
 from tests import ROOT
+from tests.helpers.written_runs import run_of, system_trials
 
 
 def test_the_film_is_one_small_drawing_of_ten_seconds(tab: Any, tmp_path: Path) -> None:
@@ -28,6 +30,19 @@ def test_the_film_is_one_small_drawing_of_ten_seconds(tab: Any, tmp_path: Path) 
         assert tab.locator("circle.g").evaluate_all(opacity) == dark, moment
     assert format_race(lanes[2:]) == ""
     assert len(film) < 60_000
+
+
+def test_the_race_calls_two_leaders_what_the_outcome_of_their_trial_is(tab: Any, tmp_path: Path) -> None:
+    paused = {"fault": "pause:leader,for=5s", "failover_s": 1.0, "overlap_s": 2.0}
+    rows = system_trials(["redis-lock", "etcd"], **paused)
+    results = run_of(tmp_path / "run", rows)
+    assert list(results.trials["outcome"]) == ["split brain", "stale leader"]
+    tab.goto(build_report(tmp_path / "run").as_uri())
+    assert tab.locator(".race li b").all_text_contents() == [
+        "1.0 s, then split brain for 2.0 s",
+        "1.0 s, then stale leader for 2.0 s",
+    ]
+    assert tab.locator(".race .two").evaluate_all("all => all.map(it => it.className)") == ["two", "two idle"]
 
 
 @pytest.mark.nightly

@@ -125,7 +125,11 @@ def test_a_reader_can_jump_to_what_matters() -> None:
     leaders = {step.node: step.leader for step in play.steps[:both] if step.node >= 0}
     assert sum(leader == play.ids[node] for node, leader in leaders.items()) == 2
     assert cut < elections[0] < both < healed
-    assert make_playback(simulated("bully", 5, "leader-crash")).jumps.keys() == {"crash", "next election"}
+    assert make_playback(simulated("bully", 5, "leader-crash")).jumps.keys() == {
+        "crash",
+        "next election",
+        "critical path",
+    }
 
 
 @pytest.mark.parametrize("kind", ["leader-alone", "halves", "majority", "bridge"])

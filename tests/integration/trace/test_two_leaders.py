@@ -7,14 +7,20 @@ from pathlib import Path
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
+from matplotlib.figure import Figure
+from msgspec.structs import replace
 
+from bench.engines.simulate.recording import record
+from bench.trace.causes import list_causes
+from bench.trace.diagram import CRASH_COLOUR
+from bench.trace.gif import draw_step, place_nodes
 from bench.trace.playback import make_playback
-from bench.trace.playback_schema import to_ms
-from bench.trial.events import make_log
+from bench.trace.spans import list_spans
+from bench.trial.events import Event, make_log
+from bench.trial.execution_record import FOREVER, EventKind
 from bench.trial.format_names_and_units import format_ms
 from bench.trial.labels import MAJORITY
 from bench.trial.measure_row import make_row
-from bench.engines.simulate.recording import record
 from tests.helpers.fake_runs import read
 from tests.helpers.process_trials import LEASE
 from tests.helpers.timelines import draw_timeline, plan_timeline
@@ -77,3 +83,65 @@ def test_the_player_has_the_two_leaders_of_the_row(algorithm, fault, rep):
     if row.overlap_s:
         (name,) = names
         assert f"{name} for {format_ms(row.overlap_s)} ms." in playback.steps[-1].text.lower()
+
+
+ISOLATED = "partition:leader-alone,for=1s"
+
+
+def list_names(log):
+    return [it.name for it in make_playback(log).leaderships if it.name]
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "name", "words"),
+    [("raft", "stale leader", "A stale leader"), ("bully", "split brain", "Split brain")],
+)
+def test_the_text_and_the_gif_name_two_leaders_also_in_an_older_log(algorithm, name, words):
+    _, row, log = simulate(algorithm, ISOLATED)
+    for one in (log, replace(log, overlap_s=None, by_majority=None)):
+        assert f"{words} for {format_ms(row.overlap_s)} ms." in list_causes(one)
+        playback = make_playback(one)
+        axis = Figure().subplots()
+        draw_step(axis, playback, place_nodes(5), playback.jumps[name][0])
+        (note,) = (it for it in axis.texts if it.get_text().startswith(f"{name}:"))
+        assert (note.get_color() == CRASH_COLOUR) == (name == "split brain")
+        assert [it.get_text() for it in axis.texts].count("leads") == 1 + (name == "split brain")
+
+
+def test_a_log_that_ends_as_a_leader_resumes_raises_no_alarm():
+    _, row, log = simulate("raft", "pause:leader,for=1s")
+    kept = 1 + next(index for index, it in enumerate(log.events) if it.what == EventKind.RESUME)
+    assert row.overlap_s == 0
+    assert list_names(replace(log, events=log.events[:kept], left_out=len(log.events) - kept)) == []
+
+
+def write_log(overlap_s, *events):
+    """Return a log of Bully in which the node at position 0 leads, and then these events happen."""
+    _, _, log = simulate("bully", "none")
+    log.scenario = replace(log.scenario, ids=(1, 2, 3, 4, 5))
+    first = Event(0, 0, EventKind.ELECT, leader=1, term=1)
+    return replace(log, began=0, overlap_s=overlap_s, states={}, events=[first, *events])
+
+
+def test_a_real_process_leads_again_only_once_it_has_caught_up():
+    log = write_log(
+        None,
+        Event(100, 0, EventKind.PAUSE, text="pause:leader,for=1s"),
+        Event(200, 1, EventKind.ELECT, leader=2, term=2),
+        Event(300, 0, EventKind.RESUME, text="pause:leader,for=1s", work=50),
+        Event(320, 0, EventKind.ELECT, leader=2, term=2, work=10),
+    )
+    assert [it.leaders for it in make_playback(log).leaderships] == [(), (1,), (), (2,)]
+    assert [(it.position, it.begin) for it in list_spans(log, FOREVER) if it.kind == "leads"] == [(0, 0), (1, 200)]
+
+
+def test_an_overlap_has_a_step_although_the_handler_that_ends_it_began_first():
+    steps_down = Event(100, 0, EventKind.EPOCH, term=2, work=50)
+    log = write_log(30e-9, steps_down, Event(120, 1, EventKind.ELECT, leader=2, term=2))
+    assert [(it.step, it.leaders) for it in make_playback(log).leaderships[2:]] == [(3, (1, 2)), (4, (2,))]
+
+
+def test_an_overlap_that_the_row_blames_on_the_machine_is_none():
+    events = (Event(100, 1, EventKind.ELECT, leader=2, term=2), Event(120, 0, EventKind.EPOCH, term=2))
+    assert list_names(write_log(20e-9, *events)) == ["split brain"]
+    assert list_names(write_log(0, *events)) == []
