@@ -126,20 +126,21 @@ def draw_step(axis: Axes, playback: Playback, places: Sequence[Point], step: int
     title = textwrap.shorten(playback.title, MAX_TITLE, placeholder=" …")
     axis.text(-1.34, 1.43, title, weight="bold", size=10, va="top")
     axis.text(1.34, 1.43, counts, size=8.5, color=GREY, ha="right", va="top")
-    # A long trial skips steps, so the first violation stays in view
-    wrong = next((done for done in playback.steps[:step] if done.mark == "wrong"), None)
-    if wrong is not None:
-        draw_note(axis, wrong.text.rpartition("\n")[2], CRASH_COLOUR)
-    elif leadership.name:
-        draw_note(axis, leadership.text, INK if leadership.stale else CRASH_COLOUR)
+    draw_note(axis, playback.steps[:step], leadership)
     if latest.mark == "wrong":
         text = text.partition("\n")[0]
     said = textwrap.fill(text.replace("\n", ". "), 62, max_lines=2)
     axis.text(-1.34, -1.35, said, size=9.5, va="top", linespacing=1.3)
 
 
-def draw_note(axis: Axes, text: str, colour: str) -> None:
-    """Write a text in a box between the nodes."""
+def draw_note(axis: Axes, steps: Sequence[PlaybackStep], leadership: Leadership) -> None:
+    """Name a violation among the steps so far, or else two leaders, between the nodes."""
+    # A long trial skips steps, so the first violation stays in view
+    wrong = next((done for done in steps if done.mark == "wrong"), None)
+    text = wrong.text.rpartition("\n")[2] if wrong else leadership.text
+    if not text:
+        return
+    colour = INK if leadership.stale else CRASH_COLOUR
     box = {"facecolor": WHITE, "edgecolor": colour}
     words = textwrap.fill(text, 32)
     axis.text(0, 0, words, size=9, color=colour, ha="center", va="center", bbox=box)

@@ -247,9 +247,8 @@ class Log(msgspec.Struct, kw_only=True):
             return f"no majority left ({len(down)} of {n} nodes are down)"
         if not self.observed_until:
             return "election not finished"
-        return (
-            f"election not finished after {format_ms((self.observed_until - self.began) / 1e9)} ms"
-        )
+        seconds = (self.observed_until - self.began) / 1e9
+        return f"election not finished after {format_ms(seconds)} ms"
 
     @property
     def wrong_events(self) -> list[tuple[Event, str]]:

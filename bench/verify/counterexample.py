@@ -12,6 +12,7 @@ from bench.trace.narration import DescribedEvent, describe_events, format_step, 
 from bench.trial.availability import elects_by_majority
 from bench.trial.events import Event, Log
 from bench.trial.execution_record import EventKind, classify, name_kinds
+from bench.trial.leader_periods import LeaderHistory
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.replay_walk_shrink import Walk, WalkStep
 
@@ -56,6 +57,10 @@ def make_counterexample_log(walk: Walk, system: StateSpace) -> Log:
     events = number_messages(walk.steps)
     classes = {name: classify(kind) for kind, name in name_kinds(scenario.node_class).items()}
     sends = [event for event in events if event.what == EventKind.SEND]
+    model = scenario.node_class.model
+    history = LeaderHistory(scenario, model, elects_by_majority(scenario))
+    for event in events:
+        history.follow(event)
 
     log = Log(
         engine="explore",
@@ -68,13 +73,13 @@ def make_counterexample_log(walk: Walk, system: StateSpace) -> Log:
         verdict=name_by_ids(walk.violation or "", scenario.ids),
         stop="",
         leader=None,
-        violations=int(walk.violates_safety),
+        violations=history.monitor.violations,
         messages=sum(classes[event.kind] != "detector" for event in sends),
         classes=classes,
         left_out=0,
-        is_implicit=scenario.node_class.model.election == "implicit",
-        topology=scenario.node_class.model.topology,
-        by_majority=elects_by_majority(scenario),
+        is_implicit=model.election == "implicit",
+        topology=model.topology,
+        by_majority=history.by_majority,
         events=events,
     )
     log.states = replay_states(log)

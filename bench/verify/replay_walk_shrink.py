@@ -54,11 +54,6 @@ class Walk(msgspec.Struct):
     open: bool  # whether something could still happen
 
     @property
-    def violates_safety(self) -> bool:
-        """Return whether the violation is that of the declared `safety`."""
-        return (self.violation or "").startswith("two leaders")
-
-    @property
     def violates_liveness(self) -> bool:
         """Return whether the violation is that the execution can go on forever."""
         return (self.violation or "").startswith((NONTERMINATION, UNDECIDED, UNSTABLE))

@@ -15,7 +15,7 @@ from tests.helpers.critical_paths import play
     [
         ("cascade:3", {}, r"no majority left \(3 of 5 nodes are down\)"),
         ("crash:all", {}, "all nodes are down"),
-        ("cut:all-all+leader-crash", {}, r"election not finished after [\d,]+ ms"),
+        ("loss:1", {}, r"election not finished after [\d,]+ ms"),
         ("cascade:3", {"left_out": 1}, r"election not finished after [\d,]+ ms"),
         ("cascade:3", {"left_out": 1, "observed_until": None}, "election not finished"),
         ("cascade:3", {"guard": "500 messages"}, "stopped at the limit of 500 messages"),

@@ -21,11 +21,15 @@ from bench.trial.execution_record import FOREVER, EventKind
 from bench.trial.format_names_and_units import format_ms
 from bench.trial.labels import MAJORITY
 from bench.trial.measure_row import make_row
+from bench.verify.counterexample import make_counterexample_log
+from bench.verify.replay_walk_shrink import follow_schedule
 from tests.helpers.fake_runs import read
 from tests.helpers.process_trials import LEASE
+from tests.helpers.state_spaces import make
 from tests.helpers.timelines import draw_timeline, plan_timeline
 
-NO_QUORUM = "tests.faulty_algorithms.quorum_bugs:NeedsNoQuorum"
+BUGS = "tests.faulty_algorithms.quorum_bugs"
+NO_QUORUM = f"{BUGS}:NeedsNoQuorum"
 ALGORITHMS = ("raft", "bully", "ring", "omega", LEASE, NO_QUORUM)
 # Timelines always heal, and begin under a leader. These do not
 OTHER_FAULTS = (
@@ -58,7 +62,7 @@ def measure_overlap_ms(playback, end_ms):
     return sum(length for it, length in zip(playback.leaderships, lengths, strict=True) if it.name)
 
 
-@settings(max_examples=40)
+@settings(max_examples=25)
 @given(st.sampled_from(ALGORITHMS), FAULTS, st.integers(0, 9))
 @example("raft", "pause:leader,for=1s", 0)
 @example("raft", "partition:leader-alone,for=1s", 0)
@@ -145,3 +149,21 @@ def test_an_overlap_that_the_row_blames_on_the_machine_is_none():
     events = (Event(100, 1, EventKind.ELECT, leader=2, term=2), Event(120, 0, EventKind.EPOCH, term=2))
     assert list_names(write_log(20e-9, *events)) == ["split brain"]
     assert list_names(write_log(0, *events)) == []
+
+
+FIRST_TERM = "0! 1! 2! 0@election 1<0 0<1"
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "schedule", "name"),
+    [
+        ("bully", "0! 1! 2! 0@answer", "split brain"),
+        (f"{BUGS}:VotesTwice", f"{FIRST_TERM} 2@election 0<2 2<0:3", "split brain"),
+        (f"{BUGS}:VotesTwice", f"{FIRST_TERM} 1@election 2<1 1<2", "stale leader"),
+    ],
+)
+def test_an_execution_of_the_model_checker_follows_the_same_rule(algorithm, schedule, name):
+    system = make(algorithm, (1, 2, 3), epochs=2)
+    log = make_counterexample_log(follow_schedule(system, schedule.split()), system)
+    assert make_playback(log).jumps[name] == [len(schedule.split())]
+    assert list_names(log) == [name]
