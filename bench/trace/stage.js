@@ -106,8 +106,9 @@ function way(source, target) {
   return part => [from[0] + part * (to[0] - from[0]), from[1] + part * (to[1] - from[1])];
 }
 
-function role({ leader, state }, id) {
+function role({ leader, state, term, stale }, id) {
   if (state === "down") return "is down";
+  if (stale) return term ? `stale leader, term ${term}` : "stale leader";
   return leader === id
     ? "leads"
     : leader
@@ -117,12 +118,13 @@ function role({ leader, state }, id) {
         : "";
 }
 
-function pose(position, { leader, state }) {
+function pose(position, { leader, state, stale }) {
   // the look of a node: whom it follows, and whether it runs
   const node = nodes[position],
     leads = leader === node.id && state !== "down",
     follows = place.has(leader) && !leads && state !== "down";
-  set(node.group, { class: `node ${state} ${leads ? "leads" : ""} ${follows ? "follows" : ""}` });
+  const office = stale ? "stale" : leads ? "leads" : "";
+  set(node.group, { class: `node ${state} ${office} ${follows ? "follows" : ""}` });
   if (!follows) return;
   const its = nodes[place.get(leader)],
     r = radius;
