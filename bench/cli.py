@@ -400,6 +400,7 @@ def play(
     """Choose which message arrives next, which timer fires and which node crashes. Can you cause
     split brain?
 
+    Two leaders at once win, unless one is only a stale leader of a quorum algorithm such as Raft.
     The model checker knows the shortest solution, or that there is none. ALGORITHM is a name from
     `list`, file.py:Class or ./program. Without ALGORITHM, you play a series of levels.
 

@@ -2,20 +2,20 @@
 
 Positions are numbered and the page fetches them on demand, so a system of any size can be played.
 Meanwhile a breadth-first search visits all positions. Once it is complete, it also knows from which
-positions split brain is unreachable.
+positions a goal is unreachable.
 """
 
 import re
 import sys
-from collections import deque
-from collections.abc import Sequence
-from enum import StrEnum
+from collections.abc import Iterator, Sequence
 
 import msgspec
 
 from algorithms.model import Id, Node, Position
 from bench.engines.base.node_state_history import variables_of
-from bench.trace.narration import describe_events, name_by_ids
+from bench.play.goals import IN_TERM, Goal, Referee, Scene
+from bench.play.search import Search
+from bench.trace.narration import describe_events
 from bench.trace.playback_schema import message_label
 from bench.trial.execution_record import EventKind, name_kinds
 from bench.verify.counterexample import format_walk_step
@@ -28,22 +28,10 @@ from bench.verify.explorer.model.states import (
     Move,
     Signal,
     SystemState,
-    is_terminal,
 )
 from bench.verify.replay_walk_shrink import begin_step, record_step
 
-MAX_SEARCHED = 60_000  # positions, which take some 100 MB
 MAX_POSITIONS = 300_000  # these take 320 MB; a player meets them in about 50,000 steps
-
-
-class Goal(StrEnum):
-    """What a player tries to reach. The values are the page's."""
-
-    SPLIT_BRAIN = "two"
-    LEADERLESS = "nobody"  # a final state in which not all nodes follow one live leader
-
-
-SPLIT_BRAIN, LEADERLESS = Goal
 
 
 class ShownStep(msgspec.Struct, frozen=True):
@@ -62,8 +50,7 @@ class ShownStep(msgspec.Struct, frozen=True):
     dies: bool  # whether the node crashes in the middle of it
     to: int  # the number of the resulting position
     told: str  # the step, described in words
-    wrong: str  # the property that the step violates, or an empty string
-    far: dict[str, int | None]  # steps from there to each goal, as in a `ShownPosition`
+    far: dict[Goal, int | None]  # steps from there to each goal, as in a `ShownPosition`
 
 
 class ShownMessage(msgspec.Struct, frozen=True):
@@ -82,6 +69,7 @@ class ShownNode(msgspec.Struct, frozen=True):
     leader: Id | None  # as in a `PlaybackStep`
     state: str  # `down`, or an empty string
     term: int
+    stale: bool  # whether it is only a stale leader
     variables: dict[str, str]
 
 
@@ -92,8 +80,9 @@ class ShownPosition(msgspec.Struct, frozen=True):
     seats: list[ShownNode]
     waiting: list[ShownMessage]
     choices: list[ShownStep]
-    wrong: str  # the property that is violated if this is a final state
-    far: dict[str, int | None]  # steps to each goal: -1 if unreachable, None if unknown
+    verdict: str  # what is remarkable here, such as split brain, or an empty string
+    is_violated: bool  # whether the last step violated safety, which ends the game
+    far: dict[Goal, int | None]  # steps to each goal: 0 if won, -1 if unreachable, None if unknown
     searched: int  # positions that the search has seen
     searching: bool  # whether the search is still running
 
@@ -101,13 +90,33 @@ class ShownPosition(msgspec.Struct, frozen=True):
 class Game:
     """A small system whose states are numbered as they are reached."""
 
-    def __init__(self, system: StateSpace) -> None:
+    def __init__(self, system: StateSpace, in_term: str = IN_TERM) -> None:
         system.transitions.stop_reducing()
         system.network.keep_order()  # the player sees the order of messages
         self.system = system
         self.kinds = list(name_kinds(system.node_class).values())
-        self.numbers = Interner(system.initial)
-        self.search = Search(self)
+        self.referee = Referee(system, in_term)
+        self.numbers = Interner(Scene(system.initial))
+        self.search = Search(self.list_next, self.list_goals)
+
+    def list_steps(self, number: int) -> Iterator[tuple[Move, int]]:
+        """Yield each move from a position, with the number of the position after it."""
+        scene = self.numbers.by_number[number]
+        if scene.violation:
+            return
+        system = self.system
+        for move, after in system.steps(scene.state):
+            violation = system.properties.safety_violation(scene.state, move, after)
+            has_raised = bool(system.transitions.change_of(scene.state, move).response.error)
+            yield move, self.numbers[Scene(after, violation, has_raised)]
+
+    def list_next(self, number: int) -> list[int]:
+        """Return the positions that follow a position."""
+        return [other for _, other in self.list_steps(number)]
+
+    def list_goals(self, number: int) -> list[Goal]:
+        """Return the goals that a position reaches."""
+        return self.referee.list_goals(self.numbers.by_number[number])
 
     def describe_position(self, number: int) -> ShownPosition:
         """Describe a position whose number the player has already been given.
@@ -119,14 +128,16 @@ class Game:
             raise ValueError("This game has too many states. Stop the command, and start it again.")
         if not 0 <= number < len(self.numbers.by_number):
             raise ValueError(f"there is no position {number}")
-        state = self.numbers.by_number[number]
-        steps = list(self.system.steps(state))
+        scene = self.numbers.by_number[number]
+        state = scene.state
+        stale = self.referee.list_stale(scene)
         return ShownPosition(
             number=number,
-            seats=[self.describe_node(state, position) for position in range(self.system.n)],
+            seats=[self.describe_node(state, it, it in stale) for it in range(self.system.n)],
             waiting=self.list_waiting(state),
-            choices=[self.describe_choice(state, move, after) for move, after in steps],
-            wrong=self.judge(state),
+            choices=[self.describe_choice(state, move, to) for move, to in self.list_steps(number)],
+            verdict=self.referee.describe(scene),
+            is_violated=scene.violation is not None,
             far=self.search.distances_from(number),
             searched=len(self.search.seen),
             searching=not self.search.is_over,
@@ -151,31 +162,22 @@ class Game:
         kind = self.kinds.index(name) if name in self.kinds else -1
         return name, message_label(text), kind
 
-    def judge(self, state: SystemState) -> str:
-        """Return the property that a final state violates, or an empty string.
-
-        A state whose only successors are beyond the epoch limit is not final.
-        """
-        if is_terminal(self.system.moves(state)):
-            return self.name_ids(self.system.properties.agreement_violation(state))
-        return ""
-
-    def name_ids(self, text: str | None) -> str:
-        """Replace node positions with ids in a message of the model checker."""
-        return name_by_ids(text or "", self.system.ids)
-
-    def describe_node(self, state: SystemState, position: Position) -> ShownNode:
+    def describe_node(self, state: SystemState, position: Position, is_stale: bool) -> ShownNode:
         """Describe one node in a state of the system."""
         number = self.system.network.local_of(state, position)
         if number <= DEAD:
             # The model checker forgets an isolated node that can no longer lead
             is_forgotten = self.system.rules.is_isolated(state, position)
-            return ShownNode(None, "" if is_forgotten else "down", 0, {})
+            return ShownNode(None, "" if is_forgotten else "down", 0, False, {})
         local = self.system.nodes.locals[number]
-        return ShownNode(local.node.leader, "", local.epoch, variables_of(local.node) or {})
+        leader = None if local.is_silent else local.node.leader
+        term = local.epoch
+        if local.leadership is not None:
+            _, term = local.leadership
+        return ShownNode(leader, "", term, is_stale, variables_of(local.node) or {})
 
-    def describe_choice(self, state: SystemState, move: Move, after: SystemState) -> ShownStep:
-        """Describe a step from `state` to `after`."""
+    def describe_choice(self, state: SystemState, move: Move, to: int) -> ShownStep:
+        """Describe a step from `state` to the position with the number `to`."""
         system = self.system
         ids = system.ids
         step = record_step(system, state, move)
@@ -183,11 +185,6 @@ class Game:
         what, source = classify_move(system, move)
         name, value, kind = self.describe_message(event.text)
         told = format_walk_step(list(describe_events(step.events, ids)), ids)
-        wrong = self.name_ids(system.properties.safety_violation(state, move, after))
-        to = self.numbers[after]
-        far = self.search.distances_from(to)
-        if wrong:
-            far[SPLIT_BRAIN] = 0
         return ShownStep(
             label=step.label,
             what=what,
@@ -200,8 +197,7 @@ class Game:
             dies=move.kept >= 0,
             to=to,
             told=f"{ids[event.node]} {told}",
-            wrong=wrong,
-            far=far,
+            far=self.search.distances_from(to),
         )
 
     def follow(self, labels: Sequence[str]) -> list[int]:
@@ -212,14 +208,14 @@ class Game:
         """
         numbers = [0]
         for label in labels:
-            state = self.numbers.by_number[numbers[-1]]
+            state = self.numbers.by_number[numbers[-1]].state
             steps = {
-                begin_step(self.system, state, move).label: after
-                for move, after in self.system.steps(state)
+                begin_step(self.system, state, move).label: to
+                for move, to in self.list_steps(numbers[-1])
             }
             if label not in steps:
                 raise ValueError(f"step {len(numbers)} cannot be {label!r}")
-            numbers.append(self.numbers[steps[label]])
+            numbers.append(steps[label])
         return numbers
 
 
@@ -259,69 +255,3 @@ def classify_move(system: StateSpace, move: Move) -> tuple[str, Position]:
         case Signal(what):
             return what, -1
     raise AssertionError(move)
-
-
-class Search:
-    """A breadth-first search that records each position's distance to the goals."""
-
-    def __init__(self, game: Game) -> None:
-        self.game = game
-        self.todo = deque([0])
-        self.seen = {0}
-        self.ends: set[int] = set()  # positions with split brain
-        self.predecessors: dict[int, list[int]] = {}
-        # By goal: the steps from each position that is known to reach it
-        self.distances: dict[str, dict[int, int]] = {goal: {} for goal in Goal}
-
-    @property
-    def is_complete(self) -> bool:
-        """Return whether every position has been visited."""
-        return not self.todo
-
-    @property
-    def is_over(self) -> bool:
-        """Return whether the search is complete or has reached `MAX_SEARCHED`."""
-        return self.is_complete or len(self.seen) > MAX_SEARCHED
-
-    def advance(self, positions: int) -> None:
-        """Visit up to `positions` more positions, and compute distances at the end."""
-        for _ in range(positions):
-            if self.is_over:
-                break
-            self.visit(self.todo.popleft())
-        if self.is_over:
-            self.propagate_distances()
-
-    def visit(self, number: int) -> None:
-        """Take every step from a position."""
-        game = self.game
-        state = game.numbers.by_number[number]
-        steps = list(game.system.steps(state))
-        if game.judge(state):
-            self.distances[LEADERLESS][number] = 0
-        for move, after in steps:
-            other = game.numbers[after]
-            if game.system.properties.safety_violation(state, move, after):  # the game ends there
-                self.distances[SPLIT_BRAIN][number] = 1
-                self.ends.add(other)
-                continue
-            self.predecessors.setdefault(other, []).append(number)
-            if other not in self.seen:
-                self.seen.add(other)
-                self.todo.append(other)
-
-    def propagate_distances(self) -> None:
-        """Compute each position's distance to each goal, by a backward search."""
-        for far in self.distances.values():
-            todo = deque(sorted(far, key=far.__getitem__))
-            while todo:
-                number = todo.popleft()
-                for earlier in self.predecessors.get(number, ()):
-                    if earlier not in far:
-                        far[earlier] = far[number] + 1
-                        todo.append(earlier)
-
-    def distances_from(self, number: int) -> dict[str, int | None]:
-        """Return the steps from a position to each goal, as in a `ShownPosition`."""
-        no_way = -1 if self.is_complete and number in self.seen else None
-        return {goal: far.get(number, no_way) for goal, far in self.distances.items()}

@@ -17,8 +17,10 @@ from bench.engines.extremes.searched_ids import arrange_ids
 from bench.errors import BadInputError, reading
 from bench.live.main import open_page
 from bench.live.private_http_server import PageResponse, PageServer, RequestRefusedError
-from bench.play.game import MAX_SEARCHED, Game, explain_messages
+from bench.play.game import Game, explain_messages
+from bench.play.goals import GOAL_LABELS, IN_TERM, Goal
 from bench.play.levels import LEVELS, Level
+from bench.play.search import MAX_SEARCHED
 from bench.trace.player import fill_template
 from bench.trial.format_names_and_units import algorithm_label
 from bench.trial.scenario import trial_seed
@@ -37,7 +39,9 @@ class GamePage:
     to the game.
     """
 
-    def __init__(self, options: VerifyOptions, heading: Mapping[str, Any]) -> None:
+    def __init__(
+        self, options: VerifyOptions, heading: Mapping[str, Any], in_term: str = IN_TERM
+    ) -> None:
         if len(options.algorithms) != 1 or len(options.nodes) != 1:
             raise BadInputError(
                 "play one algorithm with one number of nodes, such as: play bully -n 2"
@@ -47,11 +51,17 @@ class GamePage:
         with reading("--ids"):
             seed = trial_seed(options.seed, n, 0)
             ids = arrange_ids(options.ids, algorithm, n, seed)
-        self.game = Game(make_system(options, algorithm, ids))
+        self.game = Game(make_system(options, algorithm, ids), in_term)
         self.steps = (options.schedule or "").split()
         with reading("--replay"):
-            self.game.follow(self.steps)
-        self.heading = {"title": f"{algorithm_label(algorithm)}, {n} nodes", **heading}
+            end = self.game.follow(self.steps)[-1]
+        self.heading = {
+            "title": f"{algorithm_label(algorithm)}, {n} nodes",
+            "goals": GOAL_LABELS,
+            # The goal of a counterexample is what it ends with
+            "goal": next(iter(self.game.list_goals(end)), Goal.SPLIT_BRAIN),
+            **heading,
+        }
         self.lock = Lock()
         self.stopped = Event()
         self.searcher: Thread | None = None
@@ -82,10 +92,7 @@ class GamePage:
         hint = "omit --out to serve the game instead"
         if not self.game.search.is_complete:
             raise BadInputError(f"--out: there are more than {MAX_SEARCHED:,} states; {hint}")
-        scenes = [
-            self.game.describe_position(number)
-            for number in sorted(self.game.search.seen | self.game.search.ends)
-        ]
+        scenes = [self.game.describe_position(number) for number in sorted(self.game.search.seen)]
         packed = gzip.compress(msgspec.json.encode(scenes), mtime=0)
         text = self.fill(b64encode(packed).decode())
         if len(text) > MAX_PAGE_BYTES:
@@ -139,7 +146,7 @@ class GameSite:
                 raise RequestRefusedError("there is no such page")
             level = self.levels[number - 1]
             heading = level_heading(level, number) | {"measured": self.systems_report}
-            self.pages[number] = GamePage(level.verify_options, heading)
+            self.pages[number] = GamePage(level.verify_options, heading, level.in_term)
         return self.pages[number]
 
     def respond(self, path: str, posted: bytes | None) -> PageResponse:
@@ -163,6 +170,7 @@ def level_heading(level: Level, number: int) -> dict[str, Any]:
         "levels": len(LEVELS),
         "before": level.before,
         "after": level.after,
+        "goals": level.goal_labels,
         "goal": level.goal,
     }
 

@@ -1,20 +1,26 @@
-"""The game in a real browser: a level can be solved by its hints, in the shortest number of steps."""
+"""The game in a real browser: its verdicts, its hints, and its use by pointer and keyboard."""
 
 import signal
 import subprocess
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from bench.play.levels import LEVELS
+from bench.live.private_http_server import PageServer
+from bench.play.levels import LEVEL_OPTIONS, LEVELS
+from bench.play.main import GameSite
+from bench.verify.options import parse_verify_options
 from tests import ROOT
 from tests.browser.readable import find_small_targets, find_unreadable
 from tests.helpers.commands import bench
 from tests.helpers.nightly import parametrize
+from tests.helpers.play import STALE_RAFT
 
 PHONE = (390, 844, "light", 12)
+SMALL_PHONE = {"width": 375, "height": 667}
 STEPS = (2, 0, 6, 7, 6, 5, 0)  # of the shortest way, once all nodes have started; 0 if there is none
 
 
@@ -26,8 +32,40 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return out
 
 
+@pytest.fixture
+def served(browser: Any) -> Iterator[Any]:
+    """Level 3 from a server, which has finished its search."""
+    site = GameSite(None)
+    site.get_page(3).search()
+    with PageServer(site.respond) as server:
+        page = browser.new_page()
+        page.goto(f"{server.address}3/")
+        wait(page)
+        yield page
+        page.close()
+
+
+@pytest.fixture
+def raft(browser: Any) -> Iterator[Any]:
+    """Raft with a stale leader, on a phone. The search stands still, so the page keeps asking for its result."""
+    options = parse_verify_options(LEVEL_OPTIONS | {"algorithms": "raft", "crashes": "1"})
+    site = GameSite(options)
+    site.stop_searches()
+    with PageServer(site.respond) as server:
+        page = browser.new_page(viewport=SMALL_PHONE)
+        page.goto(f"{server.address}1/#{STALE_RAFT}")
+        page.wait_for_selector("#choices button")
+        yield page
+        page.close()
+
+
+def open_level(tab: Any, folder: Path, level: int) -> None:
+    tab.goto((folder / f"{level}.html").as_uri())
+    wait(tab)
+
+
 def wait(tab: Any) -> None:
-    tab.wait_for_function("scene && !scene.searching && document.querySelector('#status').textContent")
+    tab.wait_for_function("() => scene && !scene.searching && document.querySelector('#status').textContent")
 
 
 def solve(tab: Any) -> int:
@@ -35,6 +73,8 @@ def solve(tab: Any) -> int:
     steps = 0
     while tab.locator("#hint").is_enabled():
         tab.click("#hint")
+        if tab.locator("#after").is_visible():  # the answer: there is no way
+            break
         tab.locator("button.hint").first.click()
         steps += 1
         tab.wait_for_function(f"taken.length === first + {steps} && scene.number === taken.at(-1).to")
@@ -43,9 +83,8 @@ def solve(tab: Any) -> int:
 
 @parametrize("level", [1, 2], nightly=range(3, len(LEVELS) + 1))
 def test_a_level_is_solved_by_its_hints(tab: Any, folder: Path, level: int) -> None:
-    tab.goto((folder / f"{level}.html").as_uri())
-    wait(tab)
-    assert tab.locator("#after").is_hidden() == bool(STEPS[level - 1])
+    open_level(tab, folder, level)
+    assert tab.locator("#after").is_hidden()
     assert solve(tab) == STEPS[level - 1]
     said = tab.inner_text("#status")
     assert said.startswith(f"You did it in {STEPS[level - 1]} steps" if STEPS[level - 1] else "Impossible")
@@ -57,8 +96,7 @@ def test_a_level_is_solved_by_its_hints(tab: Any, folder: Path, level: int) -> N
 
 def test_an_address_leads_to_the_same_position_and_a_phone_shows_all(tab: Any, folder: Path) -> None:
     tab.set_viewport_size({"width": 390, "height": 844})
-    tab.goto((folder / "3.html").as_uri())
-    wait(tab)
+    open_level(tab, folder, 3)
     tab.locator("#choices button").first.click()
     tab.wait_for_function("taken.length === first + 1")
     address, story = tab.url, tab.inner_text("#story")
@@ -77,14 +115,148 @@ def take(tab: Any, *choices: str) -> None:
         tab.wait_for_function(f"taken.length === {steps + 1} && scene.number === taken.at(-1).to")
 
 
-def test_two_crowns_that_do_not_count_are_explained(tab: Any, folder: Path) -> None:
-    """Once the older leader has told the other, that one begins a newer election, and both wear a crown."""
-    tab.goto((folder / "1.html").as_uri())
-    wait(tab)
+def test_two_leaders_of_bully_win_in_different_terms_too(tab: Any, folder: Path) -> None:
+    """Once the older leader has told the other, that one begins a newer election. `verify` accepts that."""
+    open_level(tab, folder, 1)
     take(tab, "timer of", "Coordinator 1")
     assert tab.locator(".node.leads").count() == 2
-    assert tab.inner_text("#status").startswith("1 and 2 lead in different terms")
+    assert tab.inner_text("#status").startswith("You did it in 2 steps: split brain, 1 and 2 lead")
+    assert tab.locator("#after, #onward").filter(visible=True).count() == 2
+    assert "--replay" not in tab.inner_text("body")
+
+
+def test_an_older_leader_of_raft_is_drawn_as_stale_and_is_no_win(raft: Any) -> None:
+    assert raft.inner_text("#status").startswith("1 is a stale leader in term 1, not split brain.")
+    assert raft.locator(".node.stale").all_text_contents() == ["1"]
+    assert raft.locator(".node.leads").all_text_contents() == ["3"]
+
+
+def test_different_tokens_are_split_brain_but_not_the_goal_of_level_7(tab: Any, folder: Path) -> None:
+    open_level(tab, folder, 7)
+    take(tab, "Ask from node 2", "Ask from node 3", "Grant", "timer of node 1", "Grant")
+    assert tab.inner_text("#status").startswith("Split brain, 2 and 3 lead with tokens 1 and 2. Can you")
+    tab.select_option("#goal", "two")
+    assert tab.inner_text("#status").startswith("You did it in 5 steps")
+    assert tab.locator("#after").is_hidden()
+
+
+def test_a_win_counts_only_for_its_own_goal(tab: Any, folder: Path) -> None:
+    open_level(tab, folder, 3)
+    solve(tab)
+    won = tab.inner_text("#status")
+    tab.select_option("#goal", label="no agreement on a live leader")
+    assert tab.inner_text("#status").endswith("That ends the game, but is not your goal.")
     assert tab.locator("#after, #onward").filter(visible=True).count() == 0
+    tab.select_option("#goal", "two")
+    assert tab.inner_text("#status") == won
+
+
+def test_a_counterexample_of_verify_is_played_through_split_brain_to_its_violation(tab: Any, tmp_path: Path) -> None:
+    steps = "0! 1<0 0<1 0@answer 0@coordinator 0@answer 1<0"
+    page = tmp_path / "game.html"
+    bench("play", "bully", "-n", "2", "--crashes", "0", "--initiators", "0", "--replay", steps, "-o", str(page))
+    tab.goto(page.as_uri())
+    wait(tab)
+    assert tab.input_value("#goal") == "unsafe"
+    while tab.locator("#forward").is_enabled():
+        assert "You did it" not in tab.inner_text("#status")
+        press(tab, "ArrowRight")
+    assert tab.inner_text("#status").startswith("You did it")
+
+
+def test_a_double_click_is_one_move(tab: Any, folder: Path) -> None:
+    open_level(tab, folder, 3)
+    tab.locator("#choices button").first.dblclick()
+    tab.wait_for_selector("#story li")
+    assert tab.locator("#story li").count() == 1
+
+
+def test_a_choice_that_is_taken_twice_before_the_server_answers_is_one_move(served: Any) -> None:
+    served.locator("#choices button").first.evaluate("button => { button.click(); button.click(); }")
+    served.wait_for_selector("#story li")
+    assert served.locator("#story li").count() == 1
+
+
+def test_no_move_is_recorded_without_a_connection(served: Any) -> None:
+    served.context.set_offline(True)
+    for choice in served.locator("#choices button").all():
+        choice.click()
+    served.wait_for_selector("#status:has-text('No connection')")
+    served.context.set_offline(False)
+    served.locator("#choices button").first.click()
+    served.wait_for_selector("#story li")
+    assert served.locator("#story li").count() == 1
+    assert "No connection" not in served.inner_text("#status")
+
+
+def press(tab: Any, key: str) -> None:
+    """Press a key that makes a move or takes one back."""
+    steps = tab.locator("#story li").count()
+    tab.keyboard.press(key)
+    tab.wait_for_function(f"document.querySelectorAll('#story li').length !== {steps}")
+
+
+def test_enter_alone_plays_a_level_and_tab_leads_on(tab: Any, folder: Path) -> None:
+    open_level(tab, folder, 3)
+    tab.locator("#choices button").first.focus()
+    while tab.locator("#choices button").count():
+        assert tab.locator("#choices button:focus").count() == 1
+        press(tab, "Enter")
+    assert tab.inner_text("#status").startswith("You did it")
+    tab.keyboard.press("Tab")
+    assert tab.inner_text(":focus") == "Next level"
+
+
+def test_the_focus_leaves_a_button_that_is_disabled(tab: Any, folder: Path) -> None:
+    open_level(tab, folder, 3)
+    press(tab, "1")
+    tab.focus("#back")
+    press(tab, "Enter")
+    assert tab.locator("#choices button:focus").count() == 1
+
+
+def test_the_progress_of_the_search_leaves_the_focus_and_the_open_list(raft: Any) -> None:
+    raft.click("summary")
+    raft.locator("details button").first.focus()
+    shown = raft.evaluate_handle("scene")
+    raft.wait_for_function("shown => scene !== shown", arg=shown)
+    assert raft.locator("details[open] button:focus").count() == 1
+
+
+def test_the_right_arrow_only_redoes_a_move(tab: Any, folder: Path) -> None:
+    """The fixture fails on any error of the page."""
+    open_level(tab, folder, 3)
+    tab.keyboard.press("ArrowRight")
+    for key in ("2", "ArrowLeft", "ArrowRight"):
+        press(tab, key)
+    tab.keyboard.press("ArrowRight")
+    assert tab.locator("#story li").count() == 1
+
+
+def is_in_sight(tab: Any, selector: str) -> bool:
+    """Whether the top and the bottom of an element are on the screen, and nothing covers them."""
+    check = """element => {
+      const { x, width, top, bottom } = element.getBoundingClientRect();
+      return [top + 2, bottom - 2].every(y => element.contains(document.elementFromPoint(x + width / 2, y)));
+    }"""
+    return bool(tab.locator(selector).evaluate(check))
+
+
+@pytest.mark.parametrize("level", [4, 5])
+def test_a_small_phone_shows_the_verdict_after_each_move(tab: Any, folder: Path, level: int) -> None:
+    tab.set_viewport_size(SMALL_PHONE)
+    open_level(tab, folder, level)
+    for _ in range(STEPS[level - 1]):
+        assert is_in_sight(tab, "#status")
+        tab.keyboard.press("h")
+        tab.locator("button.hint").first.scroll_into_view_if_needed()
+        assert is_in_sight(tab, "#status")
+        assert is_in_sight(tab, "button.hint:focus")
+        press(tab, "Enter")
+    assert tab.inner_text("#status").startswith("You did it")
+    tab.evaluate("scrollTo(0, document.body.scrollHeight)")
+    assert is_in_sight(tab, "#status")
+    assert is_in_sight(tab, "#stage")
 
 
 def test_keys_play_and_what_just_happened_is_marked(tab: Any, tmp_path: Path) -> None:
@@ -104,13 +276,22 @@ def test_keys_play_and_what_just_happened_is_marked(tab: Any, tmp_path: Path) ->
     assert tab.inner_text("body") == "measured"
 
 
-def test_a_game_that_nobody_can_win_says_so_until_its_end(tab: Any, folder: Path) -> None:
-    tab.goto((folder / "2.html").as_uri())
-    wait(tab)
-    said = tab.inner_text("#status")
+@pytest.mark.parametrize("level", [2, 7])
+def test_a_level_without_a_solution_asks_until_the_player_has_tried(tab: Any, folder: Path, level: int) -> None:
+    open_level(tab, folder, level)
     while tab.locator("#choices button").count():
-        take(tab, "reaches")
-        assert tab.inner_text("#status") == said
+        assert tab.inner_text("#status").endswith("Can you reach your goal? Try it.")
+        assert tab.locator("#after, #onward").filter(visible=True).count() == 0
+        take(tab, "")
+    assert "impossible: the model checker has explored all" in tab.inner_text("#status").lower()
+    assert tab.inner_text("#after") == LEVELS[level - 1].after
+
+
+def test_a_level_without_a_solution_answers_when_asked(tab: Any, folder: Path) -> None:
+    open_level(tab, folder, 2)
+    assert tab.inner_text("#hint") == "Answer"
+    tab.click("#hint")
+    assert tab.inner_text("#status").startswith("Impossible")
     tab.click("#onward")
     wait(tab)
     assert "Level 3 " in tab.inner_text("nav")
@@ -140,7 +321,7 @@ def test_the_command_serves_a_game_and_leaves_nothing(browser: Any) -> None:
     page = browser.new_page()
     page.goto(game.stdout.readline().strip())
     page.locator("#choices button").first.click()
-    page.wait_for_function("taken.length === first + 1")
+    page.wait_for_function("() => taken.length === first + 1")
     page.close()
     game.send_signal(signal.SIGINT)
     said = game.communicate(timeout=30)[0]

@@ -1,4 +1,4 @@
-"""The game: what it offers and promises is what `verify` finds."""
+"""The game: it offers the steps of `verify`, and names two leaders as the report does."""
 
 import random
 from pathlib import Path
@@ -7,13 +7,22 @@ from typing import Any
 import pytest
 
 from bench.errors import BadInputError
-from bench.play.game import LEADERLESS, SPLIT_BRAIN, Game
+from bench.play.game import Game, ShownPosition
+from bench.play.goals import Goal
 from bench.play.levels import LEVEL_OPTIONS, LEVELS
-from bench.play.main import GamePage, show_game
+from bench.play.main import GamePage, GameSite, show_game
 from bench.verify.explorer.search import explore
 from bench.verify.options import parse_verify_options
 from bench.verify.replay_walk_shrink import follow_schedule
 from tests.helpers.in_process import refusal
+from tests.helpers.play import STALE_RAFT
+
+RAISES = """from election_bench import Raft
+
+class Raises(Raft):
+    def on_start(self):
+        1 / 0
+"""
 
 
 def open_game(**options: Any) -> Game:
@@ -25,31 +34,83 @@ def finish(game: Game) -> None:
         game.search.advance(1000)
 
 
-def solve(game: Game) -> list[str]:
-    """The steps of a shortest way to two leaders, as the hints show it."""
+def solve(game: Game, goal: Goal) -> list[str]:
+    """The steps of a shortest way to a goal, as the hints show it."""
     labels = []
     scene = game.describe_position(0)
-    while True:
-        choice = next(it for it in scene.choices if it.far[SPLIT_BRAIN] == scene.far[SPLIT_BRAIN] - 1)
+    while far := scene.far[goal]:
+        choice = next(it for it in scene.choices if it.far[goal] == far - 1)
         labels.append(choice.label)
-        if choice.wrong:
-            return labels
         scene = game.describe_position(choice.to)
+    return labels
 
 
-@pytest.mark.parametrize(("level", "steps"), [(1, 3), (2, -1), (3, 9), (4, -1), (5, 8), (6, 8), (7, -1)])
-def test_the_way_through_a_level_is_the_shortest_that_verify_finds(level: int, steps: int) -> None:
+def reach(game: Game, steps: str) -> ShownPosition:
+    return game.describe_position(game.follow(steps.split())[-1])
+
+
+@pytest.mark.parametrize(
+    ("level", "split_brain", "violation"),
+    [(1, 3, 3), (2, -1, -1), (3, 9, 9), (4, -1, -1), (5, 8, 8), (6, 8, 8), (7, 8, -1)],
+)
+def test_the_way_to_a_violation_is_the_shortest_that_verify_finds(level: int, split_brain: int, violation: int) -> None:
     options = LEVELS[level - 1].options
     game = open_game(**options)
     finish(game)
-    assert game.describe_position(0).far[SPLIT_BRAIN] == steps
+    far = game.describe_position(0).far
+    assert (far[Goal.SPLIT_BRAIN], far[Goal.VIOLATION]) == (split_brain, violation)
     found = explore(open_game(**options).system, 60_000)
-    ways = [far for far in game.describe_position(0).far.values() if far > 0]
-    assert len(found.counterexample) == min(ways, default=0)
-    if steps > 0:
-        labels = solve(game)
-        assert len(labels) == steps
-        assert follow_schedule(open_game(**options).system, labels).violation
+    rejected = [goal for goal in (Goal.VIOLATION, Goal.LEADERLESS) if far[goal] != -1]
+    lengths = [len(solve(game, goal)) for goal in rejected]
+    assert lengths == [far[goal] for goal in rejected]
+    assert len(found.counterexample) == min(lengths, default=0)
+    if violation > 0:
+        assert follow_schedule(open_game(**options).system, solve(game, Goal.VIOLATION)).violation
+
+
+@pytest.mark.parametrize("level", range(1, len(LEVELS) + 1))
+def test_without_a_quorum_or_in_one_term_any_two_leaders_win(level: int) -> None:
+    game = GameSite(None).get_page(level).game
+    finish(game)
+    for scene in map(game.describe_position, game.search.seen):
+        leaders = [seat for seat, id in zip(scene.seats, game.system.ids, strict=True) if seat.leader == id]
+        assert (scene.far[Goal.SPLIT_BRAIN] == 0) == (len(leaders) > 1) == scene.verdict.startswith("split brain")
+        assert not any(seat.stale for seat in scene.seats)
+
+
+def test_bully_has_split_brain_in_two_terms_which_verify_accepts() -> None:
+    steps = "0! 0@answer 1<0:2"
+    scene = reach(open_game(**LEVELS[0].options), steps)
+    assert (scene.verdict, scene.far[Goal.SPLIT_BRAIN]) == ("split brain, 1 and 2 lead in terms 1 and 2", 0)
+    assert not scene.is_violated
+    assert not follow_schedule(open_game(**LEVELS[0].options).system, steps.split()).violation
+
+
+def test_an_older_leader_of_raft_is_stale_and_no_win() -> None:
+    game = open_game(algorithms="raft")
+    scene = reach(game, STALE_RAFT)
+    assert [(seat.leader, seat.term, seat.stale) for seat in scene.seats[::2]] == [(1, 1, True), (3, 2, False)]
+    assert scene.verdict == "1 is a stale leader in term 1, not split brain"
+    assert game.list_goals(scene.number) == []
+
+
+def test_two_leaders_of_one_term_are_split_brain_even_one_after_the_other() -> None:
+    game = open_game(**LEVELS[4].options, crashes="1")
+    finish(game)
+    verdicts = {
+        game.describe_position(it).verdict for it, far in game.search.distances[Goal.SPLIT_BRAIN].items() if not far
+    }
+    assert "split brain, 1 and 3 lead in term 1" in verdicts
+    assert "split brain, node 3 elects 3, but 1 is already elected" in verdicts
+
+
+def test_an_exception_ends_the_game_but_is_no_split_brain(tmp_path: Path) -> None:
+    program = tmp_path / "raises.py"
+    program.write_text(RAISES)
+    scene = reach(open_game(algorithms=f"{program}:Raises"), "0!")
+    assert scene.verdict.startswith("a node failed, it raised ZeroDivisionError")
+    assert [goal for goal, far in scene.far.items() if far == 0] == [Goal.VIOLATION]
+    assert scene.choices == []
 
 
 def test_a_crash_may_leave_nobody_who_leads() -> None:
@@ -57,7 +118,7 @@ def test_a_crash_may_leave_nobody_who_leads() -> None:
     game = open_game(algorithms="chang_roberts", crashes="1", late_timers=False)
     finish(game)
     assert game.search.is_complete
-    assert game.describe_position(0).far == {SPLIT_BRAIN: -1, LEADERLESS: -1}
+    assert game.describe_position(0).far == dict.fromkeys(Goal, -1)
 
 
 def test_each_step_that_is_offered_is_possible_and_leads_where_it_says() -> None:
@@ -95,7 +156,7 @@ def test_what_cannot_be_played_is_refused_and_writes_nothing(tmp_path: Path, mon
     ):
         assert refusal("play", *words).startswith(says)
 
-    monkeypatch.setattr("bench.play.game.MAX_SEARCHED", 100)
+    monkeypatch.setattr("bench.play.search.MAX_SEARCHED", 100)
     with pytest.raises(BadInputError, match=r"--out: there are more than .* states; omit --out"):
         show_game(parse_verify_options(LEVEL_OPTIONS | {"algorithms": "raft"}), str(page), 0, browse=False)
     assert not page.exists()
