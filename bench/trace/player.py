@@ -17,11 +17,13 @@ TEMPLATE_DIRECTORY = Path(__file__).parent
 
 
 def fill_template(template: Path, data: Any) -> str:
-    """Return a template with its data and the shared CSS and JavaScript embedded."""
+    """Return a template with its data and the CSS and JavaScript that it names embedded."""
     html = template.read_text(encoding="utf-8")
-    for name in ("stage.css", "stage.js"):
-        shared = (TEMPLATE_DIRECTORY / name).read_text(encoding="utf-8")
-        html = html.replace(name.upper(), shared)
+    shared = [TEMPLATE_DIRECTORY / name for name in ("stage.css", "stage.js")]
+    own = [template.with_suffix(suffix) for suffix in (".css", ".js")]
+    for part in (*shared, *own):
+        if part.name.upper() in html:
+            html = html.replace(part.name.upper(), part.read_text(encoding="utf-8"))
     return html.replace('"TRIAL"', format_script_data(data))
 
 
