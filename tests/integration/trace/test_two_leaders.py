@@ -11,10 +11,10 @@ from matplotlib.figure import Figure
 from msgspec.structs import replace
 
 from bench.engines.simulate.recording import record
-from bench.trace.causes import list_causes
 from bench.trace.diagram import CRASH_COLOUR
 from bench.trace.gif import draw_step, place_nodes
 from bench.trace.playback import make_playback
+from bench.trace.print_or_export import format_trace
 from bench.trace.spans import list_spans
 from bench.trial.events import Event, make_log
 from bench.trial.execution_record import FOREVER, EventKind
@@ -69,7 +69,7 @@ def measure_overlap_ms(playback, end_ms):
 @example("bully", "partition:leader-alone,for=1s", 0)
 def test_the_player_has_the_two_leaders_of_the_row(algorithm, fault, rep):
     execution, row, log = simulate(algorithm, fault, rep)
-    playback = make_playback(log)
+    playback = make_playback(replace(log, overlap_s=None))  # from the events alone
     shown_ms = measure_overlap_ms(playback, (execution.end - execution.began) / 1e6)
     assert shown_ms == pytest.approx(1e3 * row.overlap_s, abs=STEP_ROUNDING_MS * len(playback.leaderships))
 
@@ -103,7 +103,7 @@ def list_names(log):
 def test_the_text_and_the_gif_name_two_leaders_also_in_an_older_log(algorithm, name, words):
     _, row, log = simulate(algorithm, ISOLATED)
     for one in (log, replace(log, overlap_s=None, by_majority=None)):
-        assert f"{words} for {format_ms(row.overlap_s)} ms." in list_causes(one)
+        assert f"{words} for {format_ms(row.overlap_s)} ms." in format_trace(one).splitlines()
         playback = make_playback(one)
         axis = Figure().subplots()
         draw_step(axis, playback, place_nodes(5), playback.jumps[name][0])

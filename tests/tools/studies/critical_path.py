@@ -8,7 +8,7 @@ Without arguments, it rewrites its tables in bench/docs/studies/accuracy.md. `--
 import argparse
 import sys
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from itertools import product
@@ -31,16 +31,18 @@ STYLES = [
     *(f"bench/docs/programs/{name}.py" for name in ("vote", "majority_lease")),
 ]
 CRASH_UNDER_LOSS = "leader-crash+loss:0.2"
-FAULTS = (
+FAILOVERS = (
     "leader-crash",
     "crash:leader/f1",
     "pause:leader,for=1s",
     "partition:leader-alone,for=1s",
     CRASH_UNDER_LOSS,
-    # These two are the hard cases: an outage that ends with a heal, and one that a false suspicion begins
-    "leader-crash+partition:halves,for=600ms",
-    "loss:0.9,on=leader,for=1s",
 )
+# An outage that ends with a heal, and one that a false suspicion begins
+HARD_CASES = ("leader-crash+partition:halves,for=600ms", "loss:0.9,on=leader,for=1s")
+FAULTS = (*FAILOVERS, *HARD_CASES)
+NAMED = "those that the path names"
+UNNAMED = "all others of the outages"
 LINKS = ("20ms", "uniform:10ms:30ms")
 
 
@@ -59,16 +61,15 @@ class Findings(NamedTuple):
     deliveries: Counter[tuple[str, str]]  # by which lost messages were delivered, and what the downtime did
 
 
-def classify_miss(trial: Played, change: Change) -> str:
+def classify_miss(trial: Played) -> str:
     """Say which of the known limits of a prediction applies to a trial."""
-    assert change.trial is not None
     if trial.has_polls:
-        return "a poll"
+        return "polls"
     if any(outage[0].begin not in trial.fault_times for outage in trial.path.outages):
-        return "the outage moved"
+        return "no fault began it"
     if any(part.kind is PartKind.FAULT for part in trial.path.parts):
-        return "the end of a fault"
-    return "another chain"
+        return "a wait for a fault"
+    return "other"
 
 
 def describe(trial: Played, change: Change) -> str:
@@ -81,7 +82,7 @@ def describe(trial: Played, change: Change) -> str:
 def list_deliveries(trial: Played) -> Iterator[tuple[str, str]]:
     """Deliver the lost messages that the path names, and then instead all others of its outages."""
     named = [send for part in trial.path.parts for send in part.lost]
-    for which, sends in (("those that the path names", named), ("all others", list_unnamed_losses(trial))):
+    for which, sends in ((NAMED, named), (UNNAMED, list_unnamed_losses(trial))):
         if sends:
             changed = play(trial.scenario, delivered=sends)
             gain = trial.downtime_ms - changed.downtime_ms if changed else -1
@@ -103,34 +104,38 @@ def study_cell(cell: tuple[str, str, str], **sampling: int) -> Findings:
     for trial in filter(None, map(play, plan_trials(*cell, **sampling))):
         for change in change_in_each_way(trial):
             is_miss = change.is_same_order and not change.is_hit
-            miss, description = (classify_miss(trial, change), describe(trial, change)) if is_miss else ("", "")
+            miss, description = (classify_miss(trial), describe(trial, change)) if is_miss else ("", "")
             findings.outcomes.append(Outcome(fault, change.is_same_order, change.is_trivial, miss, description))
         if fault == CRASH_UNDER_LOSS:
             findings.deliveries.update(list_deliveries(trial))
     return findings
 
 
-def make_row(title: str, outcomes: list[Outcome]) -> list[str]:
-    same = [it for it in outcomes if it.is_same_order]
+def make_row(title: str, faults: Sequence[str], outcomes: list[Outcome]) -> list[str]:
+    changes = [it for it in outcomes if it.fault in faults]
+    same = [it for it in changes if it.is_same_order]
     counted = [it for it in same if not it.is_trivial]
     hits = sum(not it.miss for it in counted)
-    counts = (len(outcomes), len(same), len(counted))
-    return [title, *(f"{it:,}" for it in counts), f"{hits:,} ({hits / len(counted):.1%})" if counted else ""]
+    counts = (f"{len(it):,}" for it in (changes, same, counted))
+    return [title, *counts, f"{hits:,} ({hits / len(counted):.1%})" if counted else ""]
 
 
-def format_findings(outcomes: list[Outcome], deliveries: Counter[tuple[str, str]]) -> str:
-    rows = [make_row(f"`{fault}`", [it for it in outcomes if it.fault == fault]) for fault in FAULTS]
-    heads = ["fault", "changes", "same order", "of those, with an effect", "of those, within 10%"]
-    predictions = format_table(heads, [*rows, make_row("**all**", outcomes)])
-    misses = ", ".join(
-        f"{kind} ({count})" for kind, count in Counter(it.miss for it in outcomes if it.miss).most_common()
-    )
+def format_predictions(outcomes: list[Outcome]) -> str:
+    rows = {f"`{fault}`": [fault] for fault in FAILOVERS}
+    rows["**these failovers**"] = list(FAILOVERS)
+    rows |= {f"`{fault}`": [fault] for fault in HARD_CASES}
+    rows["**all**"] = list(FAULTS)
+    heads = ["fault", "changes", "same order", "with an effect", "predicted within 10%"]
+    table = format_table(heads, [make_row(title, faults, outcomes) for title, faults in rows.items()])
+    misses = Counter(it.miss for it in outcomes if it.miss)
+    kinds = ", ".join(f"{kind} {count}" for kind, count in misses.most_common())
+    return f"{table}\n\nMisses by kind: {kinds or 'none'}.\n"
+
+
+def format_deliveries(deliveries: Counter[tuple[str, str]]) -> str:
     effects = ("shorter", "the same", "longer")
-    rows = [
-        [which, *(deliveries[which, it] for it in effects)] for which in sorted(dict(deliveries.keys()), reverse=True)
-    ]
-    losses = format_table(["lost messages that are delivered", *(f"downtime {it}" for it in effects)], rows)
-    return f"{predictions}\n\nMisses by kind: {misses or 'none'}.\n\n{losses}\n"
+    rows = [[which, *(deliveries[which, effect] for effect in effects)] for which in (NAMED, UNNAMED)]
+    return format_table(["lost messages that arrive", *(f"downtime {it}" for it in effects)], rows) + "\n"
 
 
 def main() -> None:
@@ -146,10 +151,12 @@ def main() -> None:
     outcomes = [outcome for it in findings for outcome in it.outcomes]
     if options.misses:
         print(*sorted(f"{it.miss}: {it.description}" for it in outcomes if it.miss), sep="\n")
-    text = format_findings(outcomes, sum((it.deliveries for it in findings), Counter()))
-    print(text)
-    if not sys.argv[1:]:
-        rewrite_section(PAGE, "critical-path", text)
+    deliveries = sum((it.deliveries for it in findings), Counter())
+    sections = {"path-predictions": format_predictions(outcomes), "path-losses": format_deliveries(deliveries)}
+    for name, text in sections.items():
+        print(text)
+        if not sys.argv[1:]:
+            rewrite_section(PAGE, name, text)
 
 
 if __name__ == "__main__":
