@@ -187,6 +187,10 @@ class LiveTrial(Protocol):
     def service(self) -> str:
         """Return the backend through which the processes elect, or an empty string."""
 
+    @property
+    def by_majority(self) -> bool:
+        """Return whether a leader needs a majority of all nodes, so that a second one is stale."""
+
     def inject(self, *injections: Injection) -> None:
         """Inject faults now. Any thread may call this."""
 

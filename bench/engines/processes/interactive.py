@@ -23,6 +23,7 @@ from bench.engines.processes.ipc.launcher_protocol import (
     Snapshot,
 )
 from bench.engines.processes.launcher_client import LauncherClient
+from bench.trial.availability import elects_by_majority
 from bench.trial.events import MESSAGE_EVENTS, Event, Log, make_log
 from bench.trial.execution_record import EventKind
 from bench.trial.failure_detector import Heartbeat
@@ -60,6 +61,7 @@ class LiveProcesses(LiveTrialClient[Observation]):
         super().__init__()
         self.pool = pool
         self.scenario = scenario
+        self.by_majority = elects_by_majority(scenario)
         self.write_lock = Lock()  # several threads may inject faults
         self.snapshots = SimpleQueue[Observation]()
         self.possible: tuple[str, ...] = INTERACTIVE_FAULTS

@@ -8,6 +8,7 @@ import msgspec
 
 from bench.engines.base.interactive import LiveTrialClient, to_replayable_faults
 from bench.errors import HarnessError
+from bench.services.catalogue import SYSTEMS
 from bench.services.harness.options_and_rows import SystemWorker, make_request, make_system_row
 from bench.services.harness.trial_worker import TrialResult
 from bench.trial.events import Event, Log
@@ -32,6 +33,9 @@ class LiveSystem(LiveTrialClient[TrialResult]):
         super().__init__()
         self.worker = worker
         self.scenario = scenario
+        # As in a report, which never loads the adapter of a user
+        system = SYSTEMS.get(scenario.algorithm)
+        self.by_majority = system is not None and system.needs_quorum
         self.possible = possible  # the faults that can be injected
         self.service = service  # name of the backend; empty if the servers elect among themselves
         self.send_lock = Lock()  # several threads may inject faults
@@ -85,6 +89,7 @@ class LiveSystem(LiveTrialClient[TrialResult]):
             messages=0,
             classes={},
             left_out=0,
+            by_majority=self.by_majority,
             states={},
             # A leader is seen to have stepped down only later
             events=sorted(events, key=lambda event: event.time),

@@ -4,6 +4,7 @@ The trial lasts as long as the viewer wants, and the viewer chooses the faults.
 """
 
 from collections.abc import Sequence
+from itertools import takewhile
 from multiprocessing.connection import Connection
 from operator import attrgetter
 
@@ -26,7 +27,6 @@ class InteractiveDriver:
         self.control = control
         self.leaders: set[Position] = set()  # as last reported
         self.reported_faults = 0  # number of faults already reported
-        self.resumed_ns: dict[Position, int] = {}  # when each paused process was resumed
         pipe.send([])  # all processes have started
 
     def choose(self) -> Sequence[Injection] | None:
@@ -40,18 +40,23 @@ class InteractiveDriver:
         return injections
 
     def fault_events(self) -> list[Event]:
-        """Return an event for each fault that was injected since the last call."""
-        fired = self.injector.fired[self.reported_faults :]
+        """Return an event for each fault that was injected since the last call.
+
+        A resume waits until its process has shown whether it still leads, and so do later faults.
+        """
+        latest = self.control.clock - RESUME_GRACE_NS
+        new = self.injector.fired[self.reported_faults :]
+        fired = list(takewhile(lambda one: one.what != EventKind.RESUME or one.time <= latest, new))
         self.reported_faults += len(fired)
         self.leaders -= {one.position for one in fired if one.what == EventKind.CRASH}
-        self.resumed_ns |= {one.position: one.time for one in fired if one.what == EventKind.RESUME}
         return [Event.of_fault(one) for one in fired if one.what in FAULT_EVENTS]
 
     def leader_events(self) -> list[Event]:
         """Return an event for each leader gained or lost; a paused process keeps its state."""
         now = self.control.clock
-        still = {*self.control.paused}
-        still |= {who for who, since in self.resumed_ns.items() if now < since + RESUME_GRACE_NS}
+        waiting = self.injector.fired[self.reported_faults :]
+        resumed = {one.position for one in waiting if one.what == EventKind.RESUME}
+        still = {*self.control.paused, *resumed}
         moving = self.control.leaders & {*self.control.live} - still
         leaders = moving | (self.leaders & still)
 

@@ -7,6 +7,7 @@ from typing import assert_never
 
 import msgspec
 
+from bench.engines.processes.collect.pause_ends import find_pause_end
 from bench.engines.processes.control.local_nodes import LocalNodes
 from bench.engines.processes.control.nodes import SuspendedError
 from bench.engines.processes.control.trial_runner import TrialRunner
@@ -24,7 +25,7 @@ from bench.engines.processes.ipc.launcher_protocol import (
     ShowLive,
     Snapshot,
 )
-from bench.trial.execution_record import StopReason
+from bench.trial.execution_record import EventKind, FiredFault, StopReason
 from bench.trial.faults.plan import Injection
 from bench.trial.scenario import Scenario
 
@@ -67,15 +68,23 @@ class InteractiveTrialRunner(TrialRunner):
 
     def send_update(self) -> None:
         """Send the records and injections since the last update."""
-        news = []
-        for position, shown in enumerate(self.sent_bytes):
-            log = self.memory.read_log(position)
-            news.append(NewRecords(log[shown:]))
-            self.sent_bytes[position] = len(log)
+        logs = [self.memory.read_log(position) for position in range(self.nodes.n)]
+        news = [NewRecords(log[shown:]) for log, shown in zip(logs, self.sent_bytes, strict=True)]
         fired = self.injector.fired[self.reported :]
+        # The event of a resume says when its node had caught up, so the update waits for that
+        if any(self.is_catching_up(it, news) for it in fired):
+            return
+        self.sent_bytes = [len(log) for log in logs]
         self.reported += len(fired)
         if fired or any(len(it.log) for it in news):
             self.pipe.send_bytes(msgspec.msgpack.encode(LiveUpdate(news, fired)))
+
+    def is_catching_up(self, fired: FiredFault, news: Sequence[NewRecords]) -> bool:
+        """Return whether an injection resumed a node that still handles what waited for it."""
+        node = fired.position
+        if fired.what != EventKind.RESUME or node not in self.unpaused(self.live):
+            return False
+        return find_pause_end(news[node].log, self.scenario.ids[node], fired.time) is None
 
     def wait(self, until: int | None, for_quiet: bool) -> StopReason:
         """Wait as in any trial, but carry on if the machine was suspended meanwhile."""
