@@ -16,7 +16,13 @@ from bench._support.shell_commands import format_command
 from bench.errors import BadInputError
 from bench.live.private_http_server import PageResponse, PageServer, RequestRefusedError
 from bench.live.save_run import RunRecorder
-from bench.live.session import IDLE_TIMEOUT_S, SLOW_HOP, LiveSession, ViewerRequest
+from bench.live.session import (
+    IDLE_TIMEOUT_S,
+    KEEPALIVE_INTERVAL_S,
+    SLOW_HOP,
+    LiveSession,
+    ViewerRequest,
+)
 from bench.trace.player import fill_template, format_player
 from bench.trial.format_names_and_units import algorithm_label
 
@@ -31,8 +37,8 @@ class LiveSite:
         """Answer a request for the page, the view stream, the recording or an action."""
         match path:
             case "wish" if posted is not None:
-                self.session.handle(msgspec.json.decode(posted, type=ViewerRequest))
-                return PageResponse("text/plain")
+                notice = self.session.handle(msgspec.json.decode(posted, type=ViewerRequest)) or ""
+                return PageResponse("text/plain; charset=utf-8", notice.encode())
             case "views" if posted is None:
                 return PageResponse("text/event-stream", self.session.follow())
             case "election.html" if posted is None:
@@ -54,6 +60,7 @@ class LiveSite:
                 "ids": trial.scenario.ids,
                 "kinds": [*session.classes],
                 "hop": SLOW_HOP,
+                "keepalive": KEEPALIVE_INTERVAL_S,
                 "paces": [*session.paces],
                 "possible": trial.possible,
                 "service": trial.service,

@@ -1,7 +1,7 @@
 """Run interactive trials one after another while somebody is watching."""
 
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterator, Mapping
 from threading import Condition
 from typing import Any
 
@@ -17,6 +17,7 @@ from bench.trial.execution_record import classify, name_kinds
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import parse_fault
 from bench.trial.faults.planner import make_plan
+from bench.trial.leader_periods import LeaderHistory
 from bench.trial.scenario import find_algorithm
 
 IDLE_TIMEOUT_S = 600.0  # the session ends after this long without a viewer
@@ -28,8 +29,11 @@ PACES = {
     "real": {},
     "slow": {"delta": "500ms", "latency": f"{SLOW_HOP * 1000:g}ms"},
 }
-# The system model of a real system is unknown
-UNKNOWN_MODEL = Model("complete", "asynchronous", "reliable", "crash")
+TRIAL_ENDED = "The trial has ended. Start a new election."
+# The requests that mean the leader unless they name a node
+LEADER_VERBS = {"crash": "crash", "pause": "pause", "cut": "isolate"}
+# The system model of a real system is unknown. So are its terms, and no safety property is checked
+UNKNOWN_MODEL = Model("complete", "asynchronous", "reliable", "crash", safety="eventual")
 
 
 class ViewerRequest(msgspec.Struct, forbid_unknown_fields=True):
@@ -74,14 +78,14 @@ class LiveSession:
         self.number = 0  # of views so far
         self.viewers = 0
         self.last_viewer_left = time.monotonic()  # monotonic seconds
-        self.error = ""  # why the trial ended on its own
+        self.error = ""  # why the trial has ended; empty while it runs
         # The current trial and its view model, both set by `run`
         self.trial: LiveTrial
         self.view_model: LiveViewModel
 
     # -- the thread that reads the trials ----------------------------------------------------------
 
-    def run(self) -> Iterator[LiveTrial]:
+    def run(self) -> Generator[LiveTrial, None, None]:
         """Run trials, and yield each when it has started.
 
         Stops on an interrupt, or after `IDLE_TIMEOUT_S` without a viewer.
@@ -95,6 +99,7 @@ class LiveSession:
                 try:
                     self.watch(trial)
                 except KeyboardInterrupt:  # the usual end
+                    self.end("The command has ended. Start it again for a new election.")
                     self.store(trial)
                     return
                 self.store(trial)
@@ -102,10 +107,19 @@ class LiveSession:
     def begin(self, trial: LiveTrial) -> None:
         """Show a new trial to all viewers."""
         beats = self.pace == "slow"
+        history = LeaderHistory(trial.scenario, self.model, trial.by_majority)
         with self.changed:
             self.trial = trial
             self.error = ""
-            self.view_model = LiveViewModel(trial.scenario.ids, self.model, self.classes, beats)
+            self.view_model = LiveViewModel(history, self.classes, beats, time.monotonic_ns())
+            self.publish()
+
+    def end(self, reason: str) -> None:
+        """Stop the time of the view, and tell all viewers why."""
+        with self.changed:
+            self.error = reason
+            if self.view_model.ended is None:
+                self.view_model.ended = time.monotonic_ns()
             self.publish()
 
     def store(self, trial: LiveTrial) -> None:
@@ -126,14 +140,11 @@ class LiveSession:
         while not self.next_pace and not self.is_abandoned():
             events = trial.read(POLL_INTERVAL_S)
             if events is None:  # it has ended
+                if not self.error:
+                    self.end(trial.end()[0].error or TRIAL_ENDED)
                 time.sleep(POLL_INTERVAL_S)
             with self.changed:
                 is_due = time.monotonic() >= shown + KEEPALIVE_INTERVAL_S
-                if events is None and not self.error:
-                    self.error = (
-                        trial.end()[0].error or "The trial has ended. Start a new election."
-                    )
-                    is_due = True
                 if events and self.view_model.follow(events):
                     is_due = True
                 if is_due:
@@ -142,7 +153,7 @@ class LiveSession:
 
     def publish(self) -> None:
         """Send the current view to all viewers."""
-        view = msgspec.to_builtins(self.view_model.show())
+        view = msgspec.to_builtins(self.view_model.show(time.monotonic_ns()))
         view |= {"pace": self.pace, "error": self.error}
         self.view = msgspec.json.encode(view)
         self.number += 1
@@ -169,8 +180,8 @@ class LiveSession:
                 self.viewers -= 1
                 self.last_viewer_left = time.monotonic()
 
-    def handle(self, request: ViewerRequest) -> None:
-        """Carry out a viewer's request.
+    def handle(self, request: ViewerRequest) -> str | None:
+        """Carry out a viewer's request, or return why there was nothing to do.
 
         Raises:
             ValueError: if this trial does not support it.
@@ -179,21 +190,39 @@ class LiveSession:
             trial = self.trial
             if request.what in self.paces:
                 self.next_pace = request.what
-            elif request.what == "back":
-                trial.inject(*self.view_model.restoring_injections(request.node))
-            elif request.what in trial.possible:
-                fault = parse_fault(self.format_fault(request))
-                trial.inject(*make_plan((fault,), trial.scenario.ids, (), 0, 0).injections)
-            else:
+                return None
+            if request.what not in (*trial.possible, "back"):
                 choice = ", ".join(trial.possible)
                 raise ValueError(f"{request.what!r} is not supported here; choose {choice} or back")
+            if self.error:
+                return TRIAL_ENDED
+            if request.what == "back":
+                return self.restore(request.node)
+            return self.inject(request)
+
+    def restore(self, node: Position | None) -> str | None:
+        """End the faults of a node, or all. If there are none, return a notice."""
+        injections = self.view_model.restoring_injections(node)
+        if not injections:
+            return "There was nothing to restore."
+        self.trial.inject(*injections)
+        return None
+
+    def inject(self, request: ViewerRequest) -> str | None:
+        """Inject a fault. If it means the leader and there is none, return a notice."""
+        means_leader = request.node is None and request.what in LEADER_VERBS
+        if means_leader and not self.view_model.leadership.update(time.monotonic_ns()).leaders:
+            return f"There was no leader to {LEADER_VERBS[request.what]}."
+        fault = parse_fault(self.format_fault(request))
+        self.trial.inject(*make_plan((fault,), self.trial.scenario.ids, (), 0, 0).injections)
+        return None
 
     def format_fault(self, request: ViewerRequest) -> str:
         """Format a request as a fault specification that reproduces it."""
         view_model = self.view_model
         node = request.node
         if request.what == "halves":  # a partition targets links, so any live node can apply it
-            alive = set(range(len(view_model.ids))) - view_model.monitor.down
+            alive = set(range(len(view_model.ids))) - view_model.history.monitor.down
             node = min(alive, default=0)
         seconds = (time.monotonic_ns() - view_model.began) / 1e9
         where = "" if node is None else f",node={node}"

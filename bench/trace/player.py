@@ -19,9 +19,10 @@ TEMPLATE_DIRECTORY = Path(__file__).parent
 def fill_template(template: Path, data: Any) -> str:
     """Return a template with its data and the CSS and JavaScript that it names embedded."""
     html = template.read_text(encoding="utf-8")
-    for name in ("stage.css", "stage.js", "player.css", "player.js"):
-        shared = (TEMPLATE_DIRECTORY / name).read_text(encoding="utf-8")
-        html = html.replace(name.upper(), shared)
+    for stem in (TEMPLATE_DIRECTORY / "stage", template):
+        for part in (stem.with_suffix(".css"), stem.with_suffix(".js")):
+            if (name := part.name.upper()) in html:
+                html = html.replace(name, part.read_text(encoding="utf-8"))
     return html.replace('"TRIAL"', format_script_data(data))
 
 

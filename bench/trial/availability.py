@@ -99,6 +99,7 @@ class ClusterState:
                 self.paused.add(fired.position)
             case EventKind.RESUME:
                 self.paused.discard(fired.position)
+                self.down.discard(fired.position)  # a pause in `live` does not announce its end
             case EventKind.CUT:
                 self.cuts.append(fired)
             case EventKind.HEAL:

@@ -87,6 +87,11 @@ class LeaderHistory:
         if event.what in FAULT_EVENTS:
             self.faults.append(_to_fired(event))
 
+    def forget_followers(self, before: int) -> None:
+        """Drop whom nodes followed `before` a time (ns). Later periods stay the same."""
+        views = self.monitor.past_views
+        views[:] = [view for view in views if view[-1] >= before]
+
     def list_periods(
         self, begin: int, end: int, counted_from: int, is_violated: bool
     ) -> Iterator[Period]:

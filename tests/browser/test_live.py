@@ -1,5 +1,6 @@
 """The live page in a real browser: what it shows is what the processes of the election do."""
 
+import re
 import signal
 import subprocess
 import sys
@@ -12,17 +13,23 @@ import pytest
 from msgspec.structs import replace
 
 from bench.engines.simulate.run_trial import Simulate
+from bench.report.data.load import load_results
 from bench.runs.storage.reader import read_events, read_rows
 from bench.trial.faults.parser import parse_joined
 from bench.trial.format_names_and_units import format_time
+from bench.trial.leader_periods import list_periods
 from bench.trial.measure_row import make_row
 from bench.trial.row import Trial
+from bench.trial.two_leaders import TwoLeaders
 from tests import ROOT
 from tests.browser.readable import find_unreadable
 from tests.helpers.needs import need_system
 from tests.helpers.nightly import parametrize
+from tests.helpers.waiting import wait_until
 
 AGREED = "view.leaders.length === 1 && view.nodes.every(({ leader, state }) => state || leader === view.leaders[0])"
+RED = "rgb(176, 0, 32)"
+PATIENT = ("--delta", "200ms")  # so that a busy machine deposes no leader
 
 
 class Live:
@@ -39,6 +46,39 @@ class Live:
         self.page.on("pageerror", lambda error: self.said.append(str(error)))
         self.page.goto(self.address)
         self.wait("view && view.leaders.length === 1")
+
+    def inject(self, tool: str, node: int) -> None:
+        """Choose a tool, such as `pause it`, and apply it to the node with an id."""
+        self.page.click(f"#tool span:text-is('{tool}')")
+        self.page.keyboard.press(str(node))
+
+    def wait_for_leader(self) -> int:
+        """Return the id of the leader, once all nodes without a fault follow it."""
+        return self.page.wait_for_function(f"{AGREED} && view.leaders[0]", timeout=30_000).json_value()
+
+    def wait_for_text(self, selector: str, text: str | re.Pattern[str]) -> None:
+        self.page.locator(selector).filter(has_text=text).first.wait_for(timeout=30_000)
+
+    def count_red(self) -> int:
+        """Count the clock, the line below it and the strip, if they have the colour of split brain."""
+        return self.page.evaluate(
+            """red => [["#clock", "color"], ["#who", "color"], ["#strip", "backgroundImage"]].filter(
+              ([it, part]) => getComputedStyle(document.querySelector(it))[part].includes(red)).length""",
+            RED,
+        )
+
+    def paints(self) -> bool:
+        """Return whether the strip or the clock changes when the page's time advances by 10 s."""
+        return self.page.evaluate(
+            """() => {
+              const paint = () => (strip(), showClock(), $("#strip").outerHTML + $("#clock").textContent);
+              const before = paint();
+              ahead -= 10000;
+              const after = paint();
+              ahead += 10000;
+              return after !== before;
+            }"""
+        )
 
     def wait(self, condition: str) -> None:
         self.page.wait_for_function(condition, timeout=30_000)
@@ -106,10 +146,8 @@ def test_a_click_injects_a_fault_into_a_real_process(live: Callable[..., Live], 
     assert [node.status() == psutil.STATUS_STOPPED for node in shown.nodes()] == [False] * 5
 
     third = page.evaluate("view.leaders[0]")
-    page.click("#tool span:text-is('isolate it')")
-    page.keyboard.press(str(third))
-    shown.wait("view.leaders.length === 2")
-    assert page.locator("body.two #clock").count() == 1
+    shown.inject("isolate it", third)
+    shown.wait_for_text("#who", re.compile("Split brain|stale leader"))
     assert page.locator("#stage .cut").count() == 4
     page.keyboard.press(str(third))
     shown.wait(f"{AGREED} && !view.cuts.length")
@@ -171,13 +209,153 @@ def test_what_was_done_is_kept_and_can_be_repeated(live: Callable[..., Live], tm
     assert (row.verdict, row.leader, row.faults_fired) == ("elected", 4, 2)
 
 
-def test_once_the_command_has_ended_nobody_is_said_to_lead(browser: Any) -> None:
-    live = Live(browser, "-n", "3")
-    assert live.page.inner_text("h1").startswith("Raft"), "the default"
-    live.command.send_signal(signal.SIGINT)
-    live.command.communicate(timeout=30)
-    live.wait("document.querySelector('#who').textContent === 'The leader is unknown.'")
-    live.page.close()
+def test_an_isolated_raft_leader_is_stale_as_in_the_row(live: Callable[..., Live], tmp_path: Path) -> None:
+    shown = live(*PATIENT, "-o", str(tmp_path / "run"))
+    page = shown.page
+    assert page.inner_text("h1").startswith("Raft"), "the default"
+    old = shown.wait_for_leader()
+    shown.inject("isolate it", old)
+    shown.wait_for_text("#who", re.compile(rf"leads\. {old} is a stale leader of term \d+\."))
+    term = page.evaluate(f"view.nodes[place.get({old})].term")
+    assert page.locator(".stale .id").all_text_contents() == [str(old)]
+    assert page.locator(".facts.apart text").all_text_contents() == ["stale leader", "is isolated", f"term {term}"]
+    shown.wait("document.querySelectorAll('.leads').length === 1")
+    assert shown.count_red() == 0
+
+    page.click("#back")
+    shown.wait_for_text("li", re.compile(f"Isolated {old}, the leader.*Stale leader for"))
+    shown.wait(f"{AGREED} && !view.nodes.some(({{ stale }}) => stale)")
+    assert "Split brain" not in page.inner_text("ol")
+    with page.expect_download() as download:
+        page.click("#acts a")
+    saved = download.value.path().read_text()
+    assert TwoLeaders.STALE_LEADER in saved[saved.index('id="trial"') :].partition("</script>")[0]
+    shown.end()
+    assert load_results(tmp_path / "run").trials["outcome"].tolist() == ["stale leader"]
+    log = read_events(tmp_path / "run", 0)
+    assert {it.two_leaders for it in list_periods(log, log.elects_by_majority)} == {None, TwoLeaders.STALE_LEADER}
+
+
+@pytest.mark.parametrize(("algorithm", "words", "red"), [("raft", "stale leader", 0), ("bully", "Split brain", 3)])
+def test_halves_are_split_brain_only_without_a_quorum(
+    live: Callable[..., Live], algorithm: str, words: str, red: int
+) -> None:
+    shown = live(algorithm, *PATIENT)
+    leader = shown.wait_for_leader()
+    # Raft elects a second leader only if the first is in the minority: at the first two positions
+    while algorithm == "raft" and shown.page.evaluate(f"place.get({leader})") > 1:
+        shown.inject("crash it", leader)
+        shown.wait(f"{AGREED} && view.leaders[0] !== {leader}")
+        shown.page.click("#back")
+        shown.wait("view.nodes.every(({ state }) => !state)")
+        leader = shown.wait_for_leader()
+    shown.page.click("#halves")
+    shown.wait_for_text("#who", words)
+    assert shown.count_red() == red
+
+
+def test_a_paused_raft_leader_does_not_lead(live: Callable[..., Live]) -> None:
+    shown = live("raft", *PATIENT)
+    page = shown.page
+    old = shown.wait_for_leader()
+    shown.inject("pause it", old)
+    shown.wait(f"{AGREED} && view.leaders[0] !== {old}")
+    assert str(old) not in page.locator(".leads .id").all_text_contents()
+    assert page.text_content(".facts.paused .role") == "thinks it leads"
+    page.click("#back")
+    shown.wait(f"{AGREED} && view.nodes.every(({{ state }}) => !state)")
+    assert shown.count_red() == 0
+    assert "Split brain" not in page.inner_text("ol")
+
+
+def test_after_a_heal_it_says_what_happened(live: Callable[..., Live]) -> None:
+    shown = live("bully", *PATIENT)
+    page = shown.page
+    shown.wait_for_leader()
+    page.click("#halves")
+    page.click("#halves")
+    shown.wait("view.fault_log.length === 3")
+    page.click("#back")
+    shown.wait(f"{AGREED} && !view.cuts.length")
+    assert page.inner_text("li:first-child b").strip() == "Restored all links."
+    # Bully may be leaderless for a moment, and that is then given with its digits
+    assert re.fullmatch(
+        r"Node \d\s+leads\.|[\d.]*[1-9][\d.]* m?s\s+leaderless.*", page.inner_text("aside > div >> nth=0")
+    )
+
+
+def test_a_click_without_a_target_says_so(live: Callable[..., Live]) -> None:
+    shown = live("raft", "-n", "4")
+    page = shown.page
+    page.evaluate("window.setTimeout = () => 0")  # so that a notice stays
+    page.click("#back")
+    shown.wait_for_text("main", "There was nothing to restore.")
+    for node in (1, 2, 3, 4):
+        shown.inject("pause it", node)
+    shown.wait("view.nodes.every(({ state }) => state)")
+    page.click("#kill")
+    shown.wait_for_text("main", "There was no leader to crash.")
+    assert len(shown.nodes()) == 4
+
+
+def test_on_a_phone_the_log_has_room_and_the_page_is_not_too_wide(live: Callable[..., Live]) -> None:
+    shown = live("raft")
+    page = shown.page
+    page.set_viewport_size({"width": 375, "height": 667})
+    page.emulate_media(reduced_motion="reduce")
+    shown.inject("isolate it", shown.wait_for_leader())
+    shown.wait("width === 375 && flying.size === 0 && view.fault_log.length === 2")
+    assert page.evaluate("document.documentElement.scrollWidth") == 375
+    log = page.locator("ol").bounding_box()
+    assert min(log["height"], 667 - log["y"]) >= 100
+
+
+def start_split_brain(live: Callable[..., Live]) -> Live:
+    shown = live("bully")
+    shown.wait_for_leader()
+    shown.page.click("#halves")
+    shown.wait_for_text("#who", "Split brain")
+    assert shown.paints()
+    return shown
+
+
+def check_stopped(shown: Live) -> None:
+    shown.wait_for_text("#who", "The leader is unknown.")
+    assert not shown.paints()
+    assert shown.page.locator(".leads").count() == 0
+    assert shown.page.is_disabled("#kill")
+
+
+def test_the_page_stops_when_the_command_ends(live: Callable[..., Live]) -> None:
+    shown = start_split_brain(live)
+    shown.command.send_signal(signal.SIGINT)
+    shown.command.communicate(timeout=30)
+    check_stopped(shown)
+    shown.page.close()
+
+
+def test_the_page_stops_while_the_connection_is_silent(live: Callable[..., Live]) -> None:
+    shown = start_split_brain(live)
+    shown.page.clock.install()
+    shown.page.reload()
+    shown.wait_for_text("#who", "Split brain")
+    shown.command.send_signal(signal.SIGSTOP)
+    try:
+        # A view may still be on its way
+        wait_until(lambda: shown.page.clock.fast_forward(20_000) or shown.page.is_visible("#over"), "an error")
+        check_stopped(shown)
+    finally:
+        shown.command.send_signal(signal.SIGCONT)
+    shown.wait_for_text("#who", "Split brain")
+
+
+def test_the_page_stops_when_the_trial_ends(live: Callable[..., Live]) -> None:
+    shown = start_split_brain(live)
+    shown.nodes()[0].kill()
+    check_stopped(shown)
+    shown.page.click("#again")
+    shown.wait(f"!view.error && {AGREED}")
+    assert shown.paints()
 
 
 @pytest.mark.nightly
@@ -188,8 +366,7 @@ def test_it_injects_faults_into_the_replicas_of_a_recipe(live: Callable[..., Liv
     assert page.text_content("#stage .mid:not(.id)") == "Redis"
     for tool, state in (("crash it", "down"), ("pause it", "paused"), ("isolate it", "apart")):
         leader = page.evaluate("view.leaders[0]")
-        page.click(f"#tool span:text-is('{tool}')")
-        page.keyboard.press(str(leader))
+        shown.inject(tool, leader)
         shown.wait(f"view.leaders.length === 1 && view.leaders[0] === {3 - leader}")
         assert page.evaluate(f"view.nodes[{leader} - 1].state") == state
         page.click("#back")

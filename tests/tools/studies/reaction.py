@@ -22,7 +22,7 @@ WATCH = """() => {
   const now = () => performance.timeOrigin + performance.now();
   window.drawn = [];
   document.querySelector("#kill").addEventListener("click", () => { window.clicked = now(); }, true);
-  readers.addEventListener("message", () => {
+  views.addEventListener("message", () => {
     const { leaders, strip } = view;
     requestAnimationFrame(() => setTimeout(() => window.drawn.push([now(), leaders.length, strip.at(-1)[0]])));
   });
@@ -35,7 +35,7 @@ def measure(page: Any, session: LiveSession, ahead: float) -> tuple[float, float
     page.evaluate("window.drawn = []")
     page.click("#kill")
     page.wait_for_function("window.drawn.some(([, leaders]) => !leaders) && window.drawn.at(-1)[1] === 1")
-    killed = 1000 * (chronicle.last_injection_ns / 1e9 + ahead) - page.evaluate("window.clicked")
+    killed = 1000 * (chronicle.leadership.since / 1e9 + ahead) - page.evaluate("window.clicked")
     drawn = page.evaluate("window.drawn")
     dark = next(at for at, (_, leaders, _) in enumerate(drawn) if not leaders)
     moment, _, elected = next(one for one in drawn[dark:] if one[1] == 1)
