@@ -107,7 +107,8 @@ def name_outcome(watched: Watched) -> str | None:
     """Return what the page calls two leaders since the first fault, from which the row counts."""
     last = watched.views[-1]
     names = {name for name, ms in measure_strip(last, watched.execution.began, watched.execution.end).items() if ms}
-    # A row counts violations even before that
+    names.add(last.headline.state)  # the last event may have brought the second leader
+    # A row counts violations even before the first fault
     words = "Split brain" if watched.row.violations else "have both won"
     if any(words in entry.then for entry in last.fault_log):
         names.add(TwoLeaders.SPLIT_BRAIN)
