@@ -62,7 +62,7 @@ class InteractiveInput(Protocol):
 
 INPUT_POLL_INTERVAL = 10_000_000  # ns
 NO_QUORUM_GRACE = 20  # in δ: how long a trial continues at least after a fault without an end
-MAX_SETTLING_TIME = 1_000_000_000  # ns that a trial may take to settle after the user ends it
+SETTLING_TIME = 1_000_000_000  # ns in which the nodes may still agree after the user ends it
 
 
 # -- which nodes act on a suspicion --------------------------------------------------------------
@@ -186,7 +186,10 @@ class FaultInjector:
             if stop == StopReason.HORIZON:
                 return stop
         self.abandon(cluster.paused)
-        stop = cluster.wait(cluster.clock + MAX_SETTLING_TIME, for_quiet=True)
+        stop = cluster.wait(cluster.clock + SETTLING_TIME, for_quiet=True)
+        # With long timeouts, as in slow motion, it takes longer to confirm that an agreement holds
+        if stop == StopReason.DUE and cluster.agreed_leader() is not None:
+            stop = cluster.wait(cluster.clock + self.grace, for_quiet=True)
         return StopReason.HORIZON if stop == StopReason.DUE else stop
 
     def follow_plan(self) -> StopReason:
