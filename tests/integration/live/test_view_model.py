@@ -129,6 +129,7 @@ def test_the_view_agrees_with_the_row(seeds: range, tmp_path: Path) -> None:
             with_two = sum(ms[name] for name in TwoLeaders)
             assert with_two == pytest.approx(1000 * row.overlap_s, abs=tolerance), where
             assert ms[LEADERLESS] == pytest.approx(1000 * row.leaderless_s, abs=tolerance), where
+        assert not (row.violations and TwoLeaders.STALE_LEADER in dict(views[-1].strip).values()), where
         rows.append(replace(row, trial=len(rows)))
         names.append((name_outcome(watched), where))
 
