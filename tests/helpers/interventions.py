@@ -84,8 +84,8 @@ class Played(NamedTuple):
     def has_polls(self) -> bool:
         """Return whether the path has a tick that did more than to send heartbeats."""
         order = CausalOrder(self.log)
-        ticking = TimerRoles(self.log, order).ticking
-        return any(self.log.events[it].text in ticking for it in self.path.events & order.effective)
+        polls = TimerRoles(self.log, order).polls
+        return any(self.log.events[it].text in polls for it in self.path.events & order.effective)
 
     def list_order(self):
         """Return what each node did until the last outage ended, without heartbeats and timers."""

@@ -66,11 +66,12 @@ class FaultOrder:
         fault = find_before(self.of_links, index)
         return fault is not None and peer in peers_of(node, self.cut_after[fault])
 
-    def was_paused(self, node: Position, begin: int, end: int) -> bool:
-        """Return whether a node resumed from a pause within an interval (ns)."""
+    def find_resume(self, node: Position, begin: int, end: int) -> int | None:
+        """Return the last end of a node's pause within an interval (ns), if any."""
         faults = self.of_node[node]
         first, last = (bisect_right(faults, it, key=self.get_time) for it in (begin, end))
-        return any(self.events[it].what == EventKind.RESUME for it in faults[first:last])
+        resumes = (it for it in faults[first:last] if self.events[it].what == EventKind.RESUME)
+        return max(resumes, default=None)
 
     def get_time(self, index: int) -> int:
         return self.events[index].time

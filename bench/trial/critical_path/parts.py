@@ -9,7 +9,6 @@ from bench.trial.events import Event
 Lost = tuple[Event, ...]  # the sends of messages that never arrived, in order
 
 BUSY = "that is busy or waking up"
-PAUSED = "that is paused"
 DETECTOR = "failure detector"
 NEXT_HEARTBEAT = "until the next heartbeat"
 FALSE_SUSPICION = "until heartbeats go missing"

@@ -7,17 +7,27 @@ from collections import Counter
 from itertools import takewhile
 from typing import NamedTuple
 
+from algorithms.model import Position
 from bench.trial.critical_path.causal_order import CausalOrder
 from bench.trial.events import Log
 from bench.trial.execution_record import EventKind
+
+MAX_POLL_PERIOD = 2  # in δ; a timer that outlasts a round trip may as well be a timeout
+
+
+class Wait(NamedTuple):
+    """Timers of one node that set one another, of which only the last does anything else."""
+
+    timers: list[int]  # latest first
+    setter: int  # the step that set the earliest
 
 
 class Silence(NamedTuple):
     """The wait of a node for a heartbeat that did not come."""
 
-    peer: int  # the position of the silent node
+    peer: Position  # the silent node
     since: int  # the step in which the node last heard it, or began to follow it
-    ticks: int  # how often the timer fired meanwhile
+    timers: list[int]  # that fired meanwhile, latest first
 
 
 class TimerRoles:
@@ -27,30 +37,37 @@ class TimerRoles:
         self.log = log
         self.order = order
         self.events = log.events
-        self.previous = dict[int, int]()  # for a timer that set itself, its firing before
-        balance = Counter[str]()
+        self.setters = dict[int, int]()  # of each timer that fired
+        idle_ticks = Counter[str]()  # minus those with an effect
         for index, event in enumerate(log.events):
             origin = order.find_origin(index) if event.what == EventKind.TIMER else None
-            if origin is None or origin.step >= index:
-                continue
-            setter = self.events[origin.step]
-            if (setter.what, setter.text) == (event.what, event.text):
-                self.previous[index] = origin.step
-                balance[event.text] += -1 if origin.step in order.effective else 1
-        # The names of timers that tick: they set themselves again, and mostly do nothing else
-        self.ticking = {name for name, idle in balance.items() if idle > 0}
+            if origin is not None and origin.step < index:
+                self.setters[index] = origin.step
+                if self.is_tick(index):
+                    idle_ticks[event.text] += -1 if origin.step in order.effective else 1
+        # The names of the timers that poll: most of their ticks find nothing to do
+        self.polls = {name for name, surplus in idle_ticks.items() if surplus > 0}
+
+    def is_tick(self, timer: int) -> bool:
+        """Return whether a timer was set by its own firing shortly before."""
+        if timer not in self.setters:
+            return False
+        event, setter = self.events[timer], self.events[self.setters[timer]]
+        period = event.duration or event.time - setter.time
+        is_short = period <= round(MAX_POLL_PERIOD * self.log.scenario.delta * 1e9)
+        return is_short and (setter.what, setter.text) == (event.what, event.text)
 
     def find_polled(self, timer: int, begin: int) -> int | None:
-        """Return the receipt of the message that a tick found waiting, if any.
+        """Return the receipt of the message that a poll found waiting, if any.
 
-        That is the last one since the tick before to which the node did not react at once. `begin`
+        That is the last one since the poll before to which the node did not react at once. `begin`
         (ns) is that of the outage.
         """
-        previous = self.previous.get(timer)
-        is_tick = self.events[timer].text in self.ticking
-        if previous is None or not is_tick or timer not in self.order.effective:
+        is_poll = self.events[timer].text in self.polls and self.is_tick(timer)
+        if not is_poll or timer not in self.order.effective:
             return None
-        between = takewhile(lambda step: step > previous, self.order.list_steps_before(timer))
+        steps = self.order.list_steps_before(timer)
+        between = takewhile(lambda step: step > self.setters[timer], steps)
         return next((step for step in between if self.is_unhandled_news(step, begin)), None)
 
     def is_unhandled_news(self, step: int, begin: int) -> bool:
@@ -64,50 +81,39 @@ class TimerRoles:
         before = self.order.find_heartbeat(receipt.peer, receipt.node, step)
         return send.time > begin and (before is None or self.events[before].time <= begin)
 
-    def find_silence(self, timer: int) -> Silence | None:
-        """Return the silence that a timer noticed, if its node waited for heartbeats with it."""
-        origin = self.order.find_origin(timer)
-        if origin is None or not self.log.has_own_heartbeats:
-            return None
-        node = self.events[timer].node
-        # A timeout that each heartbeat restarts
-        sender = self.events[origin.step].peer
-        if origin.step == self.order.find_heartbeat(sender, node, timer):
-            return Silence(sender, origin.step, ticks=1)
+    def find_wait(self, timer: int, after: int = -1) -> Wait:
+        """Return the wait that a timer ends, without the timers up to the event `after`."""
+        timers = [timer]
+        setter = self.setters.get(timer, timer)
+        while setter > after and setter in self.setters and setter not in self.order.effective:
+            timers.append(setter)
+            setter = self.setters[setter]
+        return Wait(timers, setter)
 
-        followed, change = self.order.find_view(node, timer)
+    def find_silence(self, timer: int) -> Silence | None:
+        """Return the silence on which a node acted at a timer, if it waited for heartbeats."""
+        has_acted = timer in self.order.effective and timer in self.setters
+        if not self.log.has_own_heartbeats or not has_acted:
+            return None
+        leader, heard = self.find_last_heard(timer)
+        timers, setter = self.find_wait(timer, after=heard)
+        sender = self.events[setter].peer
+        if setter == self.order.find_heartbeat(sender, self.events[timer].node, timer):
+            return Silence(sender, setter, timers)
+        # A single timer from before the last heartbeat has nothing to do with it
+        if leader is not None and (setter == heard or (setter < heard and len(timers) > 1)):
+            return Silence(leader, heard, timers)
+        return None
+
+    def find_last_heard(self, index: int) -> tuple[Position | None, int]:
+        """Return which other node an event's node followed, and the step in which it last heard it.
+
+        The step is -1 if it followed none.
+        """
+        node = self.events[index].node
+        followed, change = self.order.find_view(node, index)
         leader = self.log.scenario.position_of(followed)
         if leader is None or leader == node or change is None:
-            return None
-        heard = [self.order.find_step(change), self.order.find_heartbeat(leader, node, timer)]
-        since = max(it or 0 for it in heard)
-        # A timeout that began when it followed the leader
-        if origin.step == since:
-            return Silence(leader, since, ticks=1)
-        # One that is counted in ticks
-        ticks = self.count_ticks(timer, since)
-        return Silence(leader, since, ticks) if ticks > 1 else None
-
-    def find_round_start(self, timer: int) -> int:
-        """Return the step that began the wait which a timer ends, before any idle ticks."""
-        while (previous := self.previous.get(timer)) is not None:
-            timer = previous
-            if timer in self.order.effective:
-                return timer
-        origin = self.order.find_origin(timer)
-        return timer if origin is None else origin.step
-
-    def count_ticks(self, timer: int, since: int) -> int:
-        """Count the ticks after a step up to the first that did something, which must be `timer`.
-
-        The result is 0 if it is another one.
-        """
-        if timer not in self.order.effective:
-            return 0
-        ticks = 1
-        while (previous := self.previous.get(timer)) is not None and previous > since:
-            if previous in self.order.effective:
-                return 0
-            timer = previous
-            ticks += 1
-        return 0 if previous is None else ticks
+            return None, -1
+        steps = (self.order.find_step(change), self.order.find_heartbeat(leader, node, index))
+        return leader, max(step or 0 for step in steps)

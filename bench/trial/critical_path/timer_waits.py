@@ -1,5 +1,7 @@
 """Explain a wait for a timer of the algorithm: detection, a poll, or the timer itself."""
 
+from itertools import groupby
+
 from bench.trial.critical_path.parts import (
     NEXT_HEARTBEAT,
     Lost,
@@ -16,7 +18,7 @@ class TimerWaits:
     """Adds such waits to a trail. Each `explain_...` returns the event before its parts.
 
     Attributes:
-        repair: the end of the last fault under which the winner could not have won, if any.
+        repair: as in `PathWalker`.
         send: the message that the timer to be explained sent on the path, if any.
         lost: the messages for whose loss the timers before that send make up.
     """
@@ -47,7 +49,7 @@ class TimerWaits:
             self.trail.add(PartKind.POLL, f"until the next {name}", arrived, index)
             return receipt
         if silence := timers.find_silence(index):
-            return self.explain_silence(index, silence)
+            return self.explain_silence(silence)
 
         kind = PartKind.TIMER
         is_heartbeat = self.send is not None and self.order.is_periodic(self.events[self.send])
@@ -68,29 +70,34 @@ class TimerWaits:
         if self.send is not None:
             self.lost = losses.list_repeated(self.send, self.trail.begin)
             self.send = None
-        self.lost = tuple(it for it in self.lost if it.time < self.events[timer].time)
-        if not self.lost and timer in self.order.effective:
-            setter = self.causes.timers.find_round_start(timer)
-            self.lost = losses.list_in_failed_round(timer, setter, self.trail.begin)
+        lost = [it for it in self.lost if it.time < self.events[timer].time]
+        if timer in self.order.effective:
+            setter = self.causes.timers.find_wait(timer).setter
+            in_round = losses.list_in_failed_round(timer, setter, self.trail.begin)
+            lost = [it for it in lost if it not in in_round] + list(in_round)
+        self.lost = tuple(lost)
         return self.lost
 
     def find_repair(self, timer: int, lost: Lost) -> int | None:
         """Return the last end of a fault before which a timer fired in vain, if any."""
         faults = self.causes.faults
-        ends = [] if self.repair is None else [self.repair]
+        ends = [] if self.repair is None or self.repair > timer else [self.repair]
         for send in lost[-1:]:
             last = faults.find_last((send.node, send.peer), timer, since=send.time)
-            if last is not None and self.events[last].what == EventKind.HEAL:
+            if last is not None and self.events[last].what in (EventKind.HEAL, EventKind.RESTORE):
                 ends.append(last)
         return max(ends, default=None)
 
-    def explain_silence(self, index: int, silence: Silence) -> int:
-        """Add the time in which a node's own timer noticed that another sent no heartbeat."""
-        timer = self.events[index]
-        name = name_timer(timer) + (f" ×{silence.ticks}" if silence.ticks > 1 else "")
-        heard = self.events[silence.since].time
-        lost = self.causes.losses.list_missed((silence.peer, timer.node), heard, index)
-        self.trail.add(
-            PartKind.DETECTION, name, self.trail.find_silence_start(silence.since), index, lost
-        )
+    def explain_silence(self, silence: Silence) -> int:
+        """Add the time in which a node's own timers noticed that another sent no heartbeat."""
+        last = silence.timers[0]
+        link = silence.peer, self.events[last].node
+        lost = self.causes.losses.list_missed(link, self.events[silence.since].time, last)
+        for name, alike in groupby(silence.timers, lambda it: name_timer(self.events[it])):
+            ticks = list(alike)
+            since = self.events[self.causes.timers.setters[ticks[-1]]].time
+            if ticks[-1] == silence.timers[-1]:
+                since = self.trail.find_silence_start(silence.since)
+            repeats = f" ×{len(ticks)}" if len(ticks) > 1 else ""
+            self.trail.add(PartKind.DETECTION, name + repeats, since, ticks[0], lost)
         return silence.since

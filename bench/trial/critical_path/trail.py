@@ -1,7 +1,15 @@
 """Collect the parts of one outage, from its end backwards."""
 
 from bench.trial.critical_path.causes import Causes
-from bench.trial.critical_path.parts import BUSY, PAUSED, Lost, Part, PartKind
+from bench.trial.critical_path.parts import BUSY, Lost, Part, PartKind
+from bench.trial.execution_record import EventKind
+
+FAULT_WAITS = {
+    EventKind.RECOVER: "until a node restarts",
+    EventKind.RESUME: "until the pause ends",
+    EventKind.HEAL: "until the partition heals",
+    EventKind.RESTORE: "until the link fault ends",
+}
 
 
 class Trail:
@@ -31,11 +39,19 @@ class Trail:
         self.time = since
 
     def add_at_node(self, kind: PartKind, name: str, since: int, index: int) -> None:
-        """Add a node's work or a wait for it, unless its pause took that time."""
-        if self.causes.faults.was_paused(self.events[index].node, since, self.time):
-            self.add(PartKind.NODE, PAUSED, since, index)
-        else:
+        """Add a node's work or a wait for it; if it was paused meanwhile, that is the cause."""
+        resume = self.causes.faults.find_resume(self.events[index].node, since, self.time)
+        if resume is None:
             self.add(kind, name, since, index)
+        else:
+            self.add(kind, name, self.events[resume].time, index)
+            self.add_fault(resume)
+
+    def add_fault(self, index: int) -> None:
+        """Add all the time until a fault, or until the end of one."""
+        name = FAULT_WAITS.get(self.events[index].what, "until a later fault")
+        self.visited.add(index)
+        self.add(PartKind.FAULT, name, self.begin, index)
 
     def add_wait(self, index: int) -> None:
         """Add the time for which a message or a timer was due before its node got to it."""

@@ -13,12 +13,6 @@ from bench.trial.execution_record import EventKind
 from bench.trial.faults.spec import read_fault
 
 CRASH_POINTS = ("crash-at", "winner-crash")  # faults in which a node's own step crashes it
-FAULT_WAITS = {
-    EventKind.RECOVER: "until a node restarts",
-    EventKind.RESUME: "until the pause ends",
-    EventKind.HEAL: "until the partition heals",
-    EventKind.RESTORE: "until the link fault ends",
-}
 
 
 class PathWalker:
@@ -26,6 +20,10 @@ class PathWalker:
 
     Each `explain_...` adds the parts that lead to an event. It returns the event before those, or
     None if they reach the beginning.
+
+    Attributes:
+        last: the event that ends the interval.
+        repair: the end of the last fault under which the winner could not have won, if any.
     """
 
     def __init__(self, causes: Causes, begin: int, end: int) -> None:
@@ -33,7 +31,8 @@ class PathWalker:
         self.events = causes.log.events
         self.last = causes.find_ending(end)
         self.trail = Trail(causes, begin, end)
-        self.timers = TimerWaits(self.trail, causes.find_repair(self.last))
+        self.repair = causes.find_repair(self.last)
+        self.timers = TimerWaits(self.trail, self.repair)
         self.detector = DetectorWaits(self.trail)
 
     def walk(self) -> list[Part]:
@@ -58,8 +57,7 @@ class PathWalker:
             case _ if event.what in REACTION_EVENTS or _is_crash_point(event):
                 return self.explain_reaction(index)
             case _ if event.what in FAULT_EVENTS:
-                name = FAULT_WAITS.get(event.what, "until a later fault")
-                self.trail.add(PartKind.FAULT, name, self.trail.begin, index)
+                self.trail.add_fault(index)
             case _:  # real processes do not all start in the same instant
                 self.trail.add_at_node(PartKind.NODE, BUSY, self.trail.begin, index)
         return None
@@ -80,6 +78,11 @@ class PathWalker:
             raise MissingCauseError("the log lacks the send of a message")
         self.trail.add_wait(index)
         left = send.effect_time + send.disk
+        # As for a timer: what ran before the winner could win is no cause
+        if self.repair is not None and left < self.events[self.repair].time <= self.trail.time:
+            repaired = self.events[self.repair].time
+            self.trail.add(PartKind.LINK, f"rest of {send.kind}", repaired, index)
+            return self.repair
         name = f"rest of {send.kind}" if left < self.trail.begin else send.kind
         self.trail.add(PartKind.LINK, name, left, index)
         sent = self.order.sends[event.message]

@@ -14,7 +14,7 @@ from bench.trace.causes import group_parts, list_causes
 from bench.trace.narration import describe_without_heartbeats
 from bench.trace.print_or_export import format_trace
 from bench.trial.critical_path.find_path import find_critical_path
-from bench.trial.critical_path.parts import PAUSED, Part, PartKind
+from bench.trial.critical_path.parts import Part, PartKind
 from bench.trial.events import decode_events, encode_events
 from bench.trial.execution_record import EventKind
 from tests.helpers import interventions
@@ -24,6 +24,7 @@ from tests.helpers.nightly import parametrize
 STORED_RUNS = Path(__file__).parents[2] / "stored_runs"
 USER_ALGORITHMS = Path(__file__).parents[2] / "user_algorithms"
 MAIN_LOOP = f"{USER_ALGORITHMS}/main_loop.py"
+STYLES = f"{USER_ALGORITHMS}/timeout_styles.py"
 DETECTOR = "heartbeat:probe=all"
 FAULTS = (
     *("none", "none:for=300ms", "observe:for=300ms", "leader-crash", "crash:rank=1", "crash:random=2,within=50ms"),
@@ -199,6 +200,8 @@ def test_the_time_before_a_false_suspicion_is_that_of_a_leader_in_office():
     [
         ("omega", [(PartKind.DETECTION, "timer 1")]),
         (f"{USER_ALGORITHMS}/lease.py", [(PartKind.DETECTION, "expiry timer"), (PartKind.TIMER, "collect timer")]),
+        (f"{STYLES}:HeardFlag", [(PartKind.DETECTION, "view timer ×2")]),
+        (f"{STYLES}:TwoStages", [(PartKind.DETECTION, "view timer"), (PartKind.DETECTION, "grace timer")]),
     ],
 )
 def test_only_the_timer_that_waits_for_heartbeats_is_detection(algorithm, timers):
@@ -247,6 +250,13 @@ def test_a_timer_that_waits_for_its_whole_length_is_no_poll(algorithm, timer):
     assert (PartKind.TIMER, timer) in {(part.kind, part.name) for part in find_critical_path(log).parts}
 
 
+def test_a_periodic_timeout_is_no_poll_although_most_of_its_checks_find_nothing():
+    _, log = play(
+        f"{STYLES}:HeardFlag", nodes=4, faults="observe:for=20s+partition:halves,at=15s,for=2s", horizon="30s"
+    )
+    assert name_path(log)[:2] == ["until the partition heals", "view timer after lost ViewChange"]
+
+
 def test_a_vote_that_was_too_few_does_not_make_a_poll_of_the_next_timeout():
     paths = [find_critical_path(log) for _, log in play_all("raft", faults="leader-crash+loss:0.3", trials=30)]
     assert any(part.kind is PartKind.TIMER and part.name == "election timer" for it in paths for part in it.parts)
@@ -272,6 +282,13 @@ def list_labels(algorithm, **options):
 )
 def test_a_wait_names_the_message_that_loss_or_a_cut_dropped(algorithm, fault, label):
     assert label in list_labels(algorithm, faults=fault, nodes=3 if algorithm == "raft" else 5, trials=20)
+
+
+def test_a_wait_of_two_timers_names_what_was_lost_before_the_first():
+    paths = [find_critical_path(log) for _, log in play_all("bully", faults="loss:0.3", trials=20)]
+    waits = [part for path in paths for part in path.parts if part.name == "coordinator timer"]
+    assert waits
+    assert all("Coordinator" in {send.kind for send in part.lost} for part in waits)
 
 
 @pytest.mark.parametrize(
@@ -346,8 +363,15 @@ def test_the_wait_for_a_slow_or_paused_node_is_no_part_of_a_hop(fault):
     _, log = play("ring", faults=fault, detector="heartbeat:period=20ms,timeout=80ms" if "pause" in fault else None)
     parts = find_critical_path(log).parts
     assert {part.seconds for part in parts if part.kind is PartKind.LINK} == {0.02}
-    waits = {part.name == PAUSED for part in parts if part.kind is PartKind.NODE}
-    assert waits == {"pause" in fault}
+    waits = {part.kind for part in parts} & {PartKind.NODE, PartKind.FAULT}
+    assert waits == {PartKind.FAULT if "pause" in fault else PartKind.NODE}
+
+
+@pytest.mark.parametrize("algorithm", ["raft", "bench/docs/programs/vote.py"])
+def test_what_waited_for_a_paused_node_waited_for_the_end_of_its_pause(algorithm):
+    _, log = play(algorithm, faults="pause:all,for=1s")
+    first, *_ = find_critical_path(log).parts
+    assert (first.name, first.seconds) == ("until the pause ends", 1)
 
 
 @pytest.mark.parametrize("fault", ["leader-crash", "pause:leader,for=1s", "leader-crash+loss:0.2"])

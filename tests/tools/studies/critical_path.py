@@ -28,6 +28,7 @@ from tests.tools.docs.formatting import format_table, rewrite_section
 PAGE = ROOT / "bench/docs/studies/accuracy.md"
 STYLES = [
     *(f"tests/user_algorithms/{name}.py" for name in ("main_loop", "ack_ring", "polling", "rotation", "lease")),
+    *(f"tests/user_algorithms/timeout_styles.py:{name}" for name in ("HeardFlag", "TwoStages")),
     *(f"bench/docs/programs/{name}.py" for name in ("vote", "majority_lease")),
 ]
 CRASH_UNDER_LOSS = "leader-crash+loss:0.2"

@@ -3,7 +3,7 @@
 import pytest
 
 from bench.trial.critical_path.find_path import find_critical_path
-from bench.trial.critical_path.parts import PAUSED, PartKind
+from bench.trial.critical_path.parts import PartKind
 from tests.helpers.critical_paths import get_explained_seconds, play, play_all, sum_by_kind
 from tests.user_algorithms.costly import WORK_S
 
@@ -52,4 +52,4 @@ def test_a_timer_has_its_own_length_and_a_write_is_no_part_of_a_hop():
 def test_a_message_waits_for_a_paused_node():
     detector = "heartbeat:period=20ms,timeout=80ms"
     _, log = play("ring", faults="leader-crash+pause:f1,at=90ms,for=55ms", detector=detector, **CLOCKS["virtual"])
-    assert PAUSED in {part.name for part in find_critical_path(log).parts}
+    assert "until the pause ends" in {part.name for part in find_critical_path(log).parts}
