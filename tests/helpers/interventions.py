@@ -4,6 +4,7 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from functools import partial
+from itertools import pairwise
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -82,10 +83,25 @@ class Played(NamedTuple):
 
     @property
     def has_polls(self) -> bool:
-        """Return whether the path has a tick that did more than to send heartbeats."""
+        """Return whether a periodic timer on the path found a message, or found a heartbeat missing."""
+        if any(part.kind is PartKind.DETECTION and "×" in part.name for part in self.path.parts):
+            return True
         order = CausalOrder(self.log)
         polls = TimerRoles(self.log, order).polls
         return any(self.log.events[it].text in polls for it in self.path.events & order.effective)
+
+    @property
+    def has_periodic_wait(self) -> bool:
+        """Return whether the path waits for the end of a fault, or for a node to send its next heartbeat."""
+        for part, following in pairwise(self.path.parts):
+            sends_heartbeat = part.kind is PartKind.TIMER and self.log.classes.get(following.name) == "detector"
+            if sends_heartbeat or part.kind is PartKind.FAULT or part.name == NEXT_HEARTBEAT:
+                return True
+        return False
+
+    def list_chain(self):
+        """Return the parts of the path, each with the node at which it ends."""
+        return [(part.name, self.log.events[part.event].node) for part in self.path.parts]
 
     def list_order(self):
         """Return what each node did until the last outage ended, without heartbeats and timers."""

@@ -8,7 +8,7 @@ Without arguments, it rewrites its tables in bench/docs/studies/accuracy.md. `--
 import argparse
 import sys
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from itertools import product
@@ -19,7 +19,6 @@ from bench.errors import BadInputError
 from bench.runs.options.settings import choose_settings
 from bench.runs.plan.trial_numbering import Schedule
 from bench.trace.causes import group_parts
-from bench.trial.critical_path.parts import PartKind
 from bench.trial.scenario import Scenario
 from tests import ROOT
 from tests.helpers.interventions import Change, Played, change_in_each_way, list_unnamed_losses, play
@@ -51,6 +50,7 @@ class Outcome(NamedTuple):
     """One change of one trial, without its logs."""
 
     fault: str
+    is_built_in: bool
     is_same_order: bool
     is_trivial: bool
     miss: str  # its kind, or an empty string for a hit
@@ -62,15 +62,15 @@ class Findings(NamedTuple):
     deliveries: Counter[tuple[str, str]]  # by which lost messages were delivered, and what the downtime did
 
 
-def classify_miss(trial: Played) -> str:
+def classify_miss(before: Played, after: Played) -> str:
     """Say which of the known limits of a prediction applies to a trial."""
-    if trial.has_polls:
+    if before.has_polls:
         return "polls"
-    if any(outage[0].begin not in trial.fault_times for outage in trial.path.outages):
+    if any(outage[0].begin not in before.fault_times for outage in before.path.outages):
         return "no fault began it"
-    if any(part.kind is PartKind.FAULT for part in trial.path.parts):
-        return "a wait for a fault"
-    return "other"
+    if before.has_periodic_wait:
+        return "a periodic wait"
+    return "another chain" if before.list_chain() != after.list_chain() else "other"
 
 
 def describe(trial: Played, change: Change) -> str:
@@ -100,20 +100,21 @@ def plan_trials(algorithm: str, fault: str, latency: str, **sampling: int) -> li
 
 
 def study_cell(cell: tuple[str, str, str], **sampling: int) -> Findings:
-    _, fault, _ = cell
+    algorithm, fault, _ = cell
     findings = Findings([], Counter())
     for trial in filter(None, map(play, plan_trials(*cell, **sampling))):
         for change in change_in_each_way(trial):
             is_miss = change.is_same_order and not change.is_hit
-            miss, description = (classify_miss(trial), describe(trial, change)) if is_miss else ("", "")
-            findings.outcomes.append(Outcome(fault, change.is_same_order, change.is_trivial, miss, description))
+            miss, description = (classify_miss(trial, change.trial), describe(trial, change)) if is_miss else ("", "")
+            findings.outcomes.append(
+                Outcome(fault, algorithm in ALGORITHMS, change.is_same_order, change.is_trivial, miss, description)
+            )
         if fault == CRASH_UNDER_LOSS:
             findings.deliveries.update(list_deliveries(trial))
     return findings
 
 
-def make_row(title: str, faults: Sequence[str], outcomes: list[Outcome]) -> list[str]:
-    changes = [it for it in outcomes if it.fault in faults]
+def make_row(title: str, changes: list[Outcome]) -> list[str]:
     same = [it for it in changes if it.is_same_order]
     counted = [it for it in same if not it.is_trivial]
     hits = sum(not it.miss for it in counted)
@@ -122,12 +123,16 @@ def make_row(title: str, faults: Sequence[str], outcomes: list[Outcome]) -> list
 
 
 def format_predictions(outcomes: list[Outcome]) -> str:
-    rows = {f"`{fault}`": [fault] for fault in FAILOVERS}
-    rows["**these failovers**"] = list(FAILOVERS)
-    rows |= {f"`{fault}`": [fault] for fault in HARD_CASES}
-    rows["**all**"] = list(FAULTS)
+    def select(*faults: str) -> list[Outcome]:
+        return [it for it in outcomes if it.fault in faults]
+
+    rows = {f"`{fault}`": select(fault) for fault in FAILOVERS}
+    rows["**these five**"] = select(*FAILOVERS)
+    rows["these five, built-in algorithms only"] = [it for it in select(*FAILOVERS) if it.is_built_in]
+    rows |= {f"`{fault}`": select(fault) for fault in HARD_CASES}
+    rows["**all**"] = outcomes
     heads = ["fault", "changes", "same order", "with an effect", "predicted within 10%"]
-    table = format_table(heads, [make_row(title, faults, outcomes) for title, faults in rows.items()])
+    table = format_table(heads, [make_row(title, changes) for title, changes in rows.items()])
     misses = Counter(it.miss for it in outcomes if it.miss)
     kinds = ", ".join(f"{kind} {count}" for kind, count in misses.most_common())
     return f"{table}\n\nMisses by kind: {kinds or 'none'}.\n"
