@@ -43,7 +43,8 @@ class Causes:
     def timeout(self) -> int:
         """Return for how many ns the failure detector waits for a heartbeat."""
         timing = parse_detector(self.log.scenario.detector, self.log.scenario.delta)
-        return 0 if timing is None else int(timing.timeout * 1e9) + 1
+        # It suspects 1 ns after the timeout, and the simulator logs that 1 ns ahead
+        return 0 if timing is None else int(timing.timeout * 1e9) + 2
 
     @cached_property
     def switches(self) -> list[Period]:

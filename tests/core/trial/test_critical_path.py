@@ -13,8 +13,10 @@ from bench.runs.storage.reader import read_events, read_rows, stored_events
 from bench.trace.causes import group_parts, list_causes
 from bench.trace.narration import describe_without_heartbeats
 from bench.trace.print_or_export import format_trace
+from bench.trial.critical_path.causal_order import CausalOrder
 from bench.trial.critical_path.find_path import find_critical_path
 from bench.trial.critical_path.parts import Part, PartKind
+from bench.trial.critical_path.timer_roles import TimerRoles
 from bench.trial.events import decode_events, encode_events
 from bench.trial.execution_record import EventKind
 from tests.helpers import interventions
@@ -232,6 +234,42 @@ def test_the_wait_for_an_algorithms_next_heartbeat_after_a_heal_is_detection():
     assert healed[1].name == "until the next heartbeat"
 
 
+@pytest.mark.parametrize(
+    ("algorithm", "fault", "seed", "names"),
+    [
+        # A node also suspects one that lost its probe, but the crashed leader's timeout decides when
+        ("bully", "leader-crash+loss:0.2", 9, ["failure detector", "answer timer"]),
+        # A third node probes the suspect as soon as it gets the report
+        ("zookeeper_fle", "leader-crash+loss:0.2", 14, ["failure detector", "Suspicion ×2", "Heartbeat"]),
+        # The heartbeat that ends a suspicion was under way before it
+        ("bully", "none:for=3s+delay:uniform:0ms:400ms", 1, ["failure detector", "until the next heartbeat"]),
+        # The election stalls until a false suspicion begins the next
+        (
+            "ring",
+            "leader-crash+loss:0.2",
+            15,
+            ["until heartbeats go missing after lost Election and Coordinator", "failure detector"],
+        ),
+    ],
+)
+def test_the_path_leads_through_the_failure_detector(algorithm, fault, seed, names):
+    _, log = play(algorithm, faults=fault, seed=seed, detector=DETECTOR, horizon="6s")
+    assert name_path(log)[: len(names)] == names
+
+
+def test_a_node_trusts_another_because_of_its_heartbeat_whatever_else_arrives_with_that():
+    _, log = play("bully", faults="leader-crash+partition:halves,for=600ms", seed=4, detector=DETECTOR)
+    assert name_path(log)[-4:] == ["until the next heartbeat", "Suspicion", "Heartbeat", "Coordinator"]
+
+
+def test_a_timer_that_no_heartbeat_restarts_notices_no_silence():
+    _, log = play("raft", faults="leader-crash")
+    timer = find_critical_path(log).parts[0].event
+    assert TimerRoles(log, CausalOrder(log)).find_silence(timer)
+    log.events[timer].set_by = next(index for index, it in enumerate(log.events) if it.node == log.events[timer].node)
+    assert TimerRoles(log, CausalOrder(log)).find_silence(timer) is None
+
+
 # -- polls ---------------------------------------------------------------------------------------
 
 
@@ -258,9 +296,18 @@ def test_a_periodic_timeout_is_no_poll_although_most_of_its_checks_find_nothing(
 
 
 def test_a_vote_that_was_too_few_does_not_make_a_poll_of_the_next_timeout():
-    paths = [find_critical_path(log) for _, log in play_all("raft", faults="leader-crash+loss:0.3", trials=30)]
+    logs = [log for _, log in play_all("raft", faults="leader-crash+loss:0.3", trials=30)]
+    # With a δ so long that the timeout might be the period of a poll
+    paths = [find_critical_path(replace(log, scenario=replace(log.scenario, delta=1))) for log in logs]
     assert any(part.kind is PartKind.TIMER and part.name == "election timer" for it in paths for part in it.parts)
     assert not any(part.kind is PartKind.POLL for path in paths for part in path.parts)
+
+
+def test_only_the_first_heartbeat_after_a_silence_is_a_message_that_a_poll_waits_for():
+    _, log = play(MAIN_LOOP, faults="none:for=1s")
+    order = CausalOrder(log)
+    receipts = next(filter(None, order.heartbeats.values()))
+    assert [TimerRoles(log, order).is_unhandled_news(it, begin=0) for it in receipts[:3]] == [True, False, False]
 
 
 # -- losses --------------------------------------------------------------------------------------
