@@ -146,7 +146,8 @@ def _list_blocks(outage: Sequence[Part]) -> Iterator[Block]:
             yield from (_make_block(Group(part.name, [part])) for part in run)
             continue
         names = ", ".join(dict.fromkeys(part.name for part in steps))
-        yield _make_block(Group(names, steps))._replace(text=pluralize(len(steps), kind.value))
+        text = pluralize(len(steps), "hop") if kind is PartKind.LINK else ""
+        yield _make_block(Group(names, steps))._replace(text=text)
         yield from map(_make_block, sum_parts(run))
 
 
