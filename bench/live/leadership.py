@@ -18,7 +18,9 @@ from bench.trial.two_leaders import TwoLeaders
 WINDOW_NS = 60_000_000_000  # of the strip; older periods only count in sums
 # The names of periods, besides those of `TwoLeaders`
 LEADERLESS = "leaderless"
+NO_QUORUM = "no quorum"  # only stale leaders are left, which a row does not count as leaderless
 ONE_LEADER = "one leader"
+OUTAGES = {LEADERLESS, NO_QUORUM}
 
 
 class Headline(msgspec.Struct):
@@ -31,8 +33,15 @@ class Headline(msgspec.Struct):
 
 def name_period(period: Period) -> str:
     """Return the words of the page's legend for a period."""
+    return period.two_leaders or name_effect(period)
+
+
+def name_effect(period: Period) -> str:
+    """Return the name of a period for its clients, to whom two stale leaders are an outage."""
     if not period.leaders:
         return LEADERLESS
+    if not list_current(period):
+        return NO_QUORUM
     return period.two_leaders or ONE_LEADER
 
 
@@ -48,6 +57,8 @@ class Leadership:
         periods: those of the last `WINDOW_NS`. The last one has no end.
         since: when the last fault began or ended, or the trial began.
         expired: the seconds from then until the first of the `periods`, by name.
+        expired_spell: what `measure_spell` returns for the start of the `periods`.
+        carried: what it returns for `since`.
         conflicts: the violations of the safety property.
     """
 
@@ -56,6 +67,8 @@ class Leadership:
         self.periods = [Period(began, FOREVER, leaders=(), is_served=False)]
         self.since = began
         self.expired = defaultdict[str, float](float)
+        self.expired_spell = dict[str, float]()
+        self.carried = dict[str, float]()
         self.conflicts = list[Conflict]()
         self.is_outdated = False
 
@@ -68,6 +81,7 @@ class Leadership:
         """Begin new sums, because a fault begins or ends."""
         self.since = now
         self.expired.clear()
+        self.carried = self.measure_spell(now)
 
     def update(self, now: int) -> Period:
         """Ask the history if it has changed, move the window, and return the current period."""
@@ -83,6 +97,7 @@ class Leadership:
             self.periods = list(periods)
         begin = max(begin, now - WINDOW_NS)
         self.expired = self.measure(begin)
+        self.expired_spell = self.measure_spell(begin)
         self.periods = list(self.list_periods(begin, FOREVER))
         return self.get_period(now)
 
@@ -101,24 +116,46 @@ class Leadership:
         """Return the seconds from the last fault until a time, by the name of their period."""
         seconds = self.expired.copy()
         for period in self.list_periods(self.since, end):
-            seconds[name_period(period)] += period.seconds
+            for name in {name_period(period), name_effect(period)}:
+                seconds[name] += period.seconds
+        return seconds
+
+    def measure_spell(self, end: int) -> dict[str, float]:
+        """Return the seconds of the outage or other state that lasts until a time, by name.
+
+        Faults do not interrupt it.
+        """
+        seconds = self.expired_spell.copy()
+        for period in self.list_periods(0, end):
+            name = name_effect(period)
+            if name not in seconds and not {name, *seconds} <= OUTAGES:
+                seconds.clear()
+            seconds[name] = seconds.get(name, 0) + period.seconds
         return seconds
 
     def make_headline(self, now: int) -> Headline:
-        """Say who leads, and how long clients have been affected since the last fault."""
+        """Say who leads, and how long split brain or an outage has lasted.
+
+        After an outage, it gives the whole time of those that have ended since the last fault.
+        """
         period = self.get_period(now)
         state = name_period(period)
-        seconds = self.measure(now)
+        lasted_ms = 1000 * sum(self.measure_spell(now + 1).values())
         if state == LEADERLESS:
-            return Headline(state, 1000 * seconds[state], "Leaderless")
+            return Headline(state, lasted_ms, "Leaderless")
+        stale = self.describe_stale(period)
+        if not list_current(period):
+            return Headline(state, lasted_ms, f"No leader has a quorum. {stale}")
         leaders = name_some([str(it) for it in list_current(period)])
         if state == TwoLeaders.SPLIT_BRAIN:
-            return Headline(state, 1000 * seconds[state], f"Split brain: {leaders} lead")
-        stale = self.describe_stale(period)
-        if not seconds[LEADERLESS]:
+            return Headline(state, lasted_ms, f"Split brain: {leaders} lead")
+        seconds = self.measure(now)
+        outage = {name: self.carried.get(name, 0) + seconds[name] for name in OUTAGES}
+        if not any(outage.values()):
             return Headline(state, f"Node {leaders}", f"leads. {stale}".strip())
-        text = f"leaderless. Now {leaders} leads. {stale}"
-        return Headline(state, format_time(seconds[LEADERLESS]), text.strip())
+        what = "without a quorum" if outage[NO_QUORUM] else LEADERLESS
+        text = f"{what}. Now {leaders} leads. {stale}"
+        return Headline(state, format_time(sum(outage.values())), text.strip())
 
     def describe_stale(self, period: Period) -> str:
         """Name the stale leaders of the current period with their terms, if those are known."""
@@ -138,8 +175,9 @@ class Leadership:
         period = self.get_period(now)
         seconds = self.measure(now)
         said = []
-        for name in (*TwoLeaders, LEADERLESS):
-            if seconds[name] and (is_over or name != name_period(period)):
+        lasting = () if is_over else (name_period(period), name_effect(period))
+        for name in (*TwoLeaders, NO_QUORUM, LEADERLESS):
+            if seconds[name] and name not in lasting:
                 said.append(f"{name.capitalize()} for {format_time(seconds[name])}.")
         if not seconds[TwoLeaders.SPLIT_BRAIN]:
             said += self.describe_conflicts()
@@ -148,7 +186,7 @@ class Leadership:
         if len(leaders) != 1:
             return " ".join(said)
         (leader,) = leaders
-        if not seconds[LEADERLESS]:
+        if not any(seconds[name] for name in OUTAGES):
             said.append(f"{leader} leads.")
         elif messages is None:
             said.append(f"{leader} leads now.")

@@ -5,6 +5,7 @@ const MINUTE = 60000,
 const INKS = {
   "one leader": "var(--lead)",
   "stale leader": "var(--stale)",
+  "no quorum": "var(--soft)",
   leaderless: "var(--ink)",
   "split brain": "var(--stop)",
 };
@@ -347,4 +348,5 @@ for (const [name, ink] of Object.entries(INKS)) {
   $("#legend").lastChild.before(entry);
 }
 document.title = $("h1").textContent = `${page.title}, ${n} real processes`;
+Object.assign($("#variant"), { textContent: page.variant, hidden: !page.variant });
 setInterval(strip, 250);

@@ -23,8 +23,10 @@ from bench.live.session import (
     LiveSession,
     ViewerRequest,
 )
+from bench.runs.options.measured_values import read_measured
 from bench.trace.player import fill_template, format_player
-from bench.trial.format_names_and_units import algorithm_label
+from bench.trial.format_names_and_units import algorithm_label, join_names
+from bench.trial.scenario import Scenario
 
 
 class LiveSite:
@@ -53,10 +55,17 @@ class LiveSite:
         """Render the page."""
         session = self.session
         trial = session.trial
+        title = algorithm_label(session.algorithm)
+        # A real system has no messages to show, and no measured values
+        missing = list_missing_measured(trial.scenario) if session.classes else []
+        if missing and not trial.scenario.parameters:
+            title += " (textbook)"
+        variant = f"Unlike here, run and trace use {join_names(missing)}." if missing else ""
         return fill_template(
             Path(__file__).with_name("live.html"),
             {
-                "title": algorithm_label(session.algorithm),
+                "title": title,
+                "variant": variant,
                 "ids": trial.scenario.ids,
                 "kinds": [*session.classes],
                 "hop": SLOW_HOP,
@@ -66,6 +75,16 @@ class LiveSite:
                 "service": trial.service,
             },
         )
+
+
+def list_missing_measured(scenario: Scenario) -> list[str]:
+    """Return the measured values that a trial does not have, as `name=value`."""
+    declared = scenario.node_class.parameters
+    missing = []
+    for name, measured in read_measured(scenario.node_class).items():
+        if scenario.parameters.get(name, declared[name].default) != measured:
+            missing.append(f"{name}={measured}")
+    return missing
 
 
 def show_live(options: Mapping[str, Any], out: str | None, port: int, browse: bool) -> None:

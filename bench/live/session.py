@@ -107,7 +107,8 @@ class LiveSession:
     def begin(self, trial: LiveTrial) -> None:
         """Show a new trial to all viewers."""
         beats = self.pace == "slow"
-        history = LeaderHistory(trial.scenario, self.model, trial.by_majority)
+        has_leases = self.model.safety == "lease"
+        history = LeaderHistory(trial.scenario, self.model, trial.by_majority, has_leases)
         with self.changed:
             self.trial = trial
             self.error = ""

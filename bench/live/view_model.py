@@ -131,6 +131,8 @@ class LiveViewModel:
                 case EventKind.DROP:
                     if event.message in latest:
                         latest[event.message].lost = True
+                case EventKind.TIMER:  # it changes no period, but may tell when a lease was due
+                    self.history.follow(event)
                 case EventKind.EPOCH | EventKind.ELECT:
                     self.leadership.follow(event)
                     is_shown = True

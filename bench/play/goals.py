@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from algorithms.model import Position
 from bench.trace.narration import name_by_ids
-from bench.trial.availability import elects_by_majority
+from bench.trial.availability import elects_by_majority, quorum_size
 from bench.trial.format_names_and_units import join_names
 from bench.trial.two_leaders import TwoLeaders, name_two_leaders
 from bench.verify.explorer.enumerate_moves import StateSpace
@@ -77,11 +77,28 @@ class Referee:
 
     def list_stale(self, scene: Scene) -> list[Position]:
         """Return the nodes that are only stale leaders."""
-        if self.name_leaders(scene) is not TwoLeaders.STALE_LEADER:
+        name = self.name_leaders(scene)
+        if name is TwoLeaders.SPLIT_BRAIN or not self.has_quorum:
             return []
         leaders = self.find_leaders(scene.state)
-        latest = max(leaders, key=leaders.__getitem__)
-        return [position for position in leaders if position != latest]
+        stale = {it for it in leaders if self.is_superseded(scene.state, it)}
+        if name is TwoLeaders.STALE_LEADER:
+            stale |= leaders.keys() - {max(leaders, key=leaders.__getitem__)}
+        return sorted(stale)
+
+    def is_superseded(self, state: SystemState, leader: Position) -> bool:
+        """Return whether later terms have taken so many nodes from a leader that it has no quorum.
+
+        A position has no past, so these terms are all that is left of a successor that crashed.
+        """
+        system = self.system
+        if system.rules.is_lease:  # its terms have no order across nodes
+            return False
+        live = system.network.list_live(state)
+        terms = {it.position: system.nodes.locals[it.local].epoch for it in live}
+        may_follow = sum(term <= terms[leader] for term in terms.values())
+        quorum = quorum_size(system.n, system.n - len(terms), by_majority=True)
+        return may_follow < min(quorum, len(terms))
 
     def find_disagreement(self, scene: Scene) -> str | None:
         """Describe how a final position violates agreement; None if it does not.
@@ -119,8 +136,10 @@ class Referee:
                 return "the cluster is leaderless"
             return name_by_ids(disagreement, self.system.ids)
         if stale := {position: leaders[position] for position in self.list_stale(scene)}:
+            name = TwoLeaders.STALE_LEADER
             what = f"is a {name}" if len(stale) == 1 else f"are {name}s"
-            return f"{self.name_nodes(stale)} {what}{self.format_terms(stale)}, not split brain"
+            remark = "and no leader has a quorum" if stale == leaders else "not split brain"
+            return f"{self.name_nodes(stale)} {what}{self.format_terms(stale)}, {remark}"
         if len(leaders) > 1:
             return f"{self.name_nodes(leaders)} lead, but one steps down before any time passes"
         return ""

@@ -10,18 +10,13 @@ from bench.trial.two_leaders import TwoLeaders
 def list_shown_periods(log: Log) -> Iterator[Period]:
     """Yield the periods that the views of a trial show; a new one begins with the measurement."""
     periods = list(list_periods(log, log.elects_by_majority))
+    if log.left_out and periods and periods[-1].end - periods[-1].begin == 1:
+        periods.pop()  # the log may lack the rest of its last instant
     for period in periods:
         if period.begin < log.began:
             yield period._replace(end=min(period.end, log.began))
-        if period.end <= log.began:
-            continue
-        measured = period._replace(begin=max(period.begin, log.began))
-        ends_trial = period is periods[-1] and not log.left_out
-        # On real processes, the row leaves out what only the machine adds, as when it wakes the
-        # holder of an expired lease late. The events cannot tell
-        if log.overlap_s == 0 and not ends_trial:
-            measured = measured._replace(leaders=period.leaders[-1:], stale=())
-        yield measured
+        if period.end > log.began:
+            yield period._replace(begin=max(period.begin, log.began))
 
 
 def name_overlap(log: Log, period: Period) -> TwoLeaders | None:

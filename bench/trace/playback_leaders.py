@@ -45,7 +45,8 @@ def list_leaderships(
         # Real handlers may finish in another order than they began. An overlap still gets a step
         earliest = before.step + 1 if before.name and not name else before.step
         step = min(max(step, earliest), len(steps))
-        text = _describe(period, ids, steps[:step]) if name else ""
+        has_note = name or (period.stale and period.begin >= log.began)
+        text = _describe(period, ids, steps[:step]) if has_note else ""
         shown.append(Leadership(step, period.leaders, period.stale, name, text))
     return shown
 
@@ -60,15 +61,20 @@ def _find_first_step(
 
 
 def _describe(period: Period, ids: Sequence[Id], steps: Sequence[PlaybackStep]) -> str:
-    """Name the leaders of a period that has several; `steps` are those up to its start."""
-    if len(period.stale) == 1:
-        (stale,) = period.stale
+    """Name the stale leaders of a period, or its split brain; `steps` are those up to its start."""
+    if not period.stale:
+        return f"split brain: {_list_nodes(period.leaders)} lead"
+    named = _name_stale(period.stale, ids, steps)
+    return f"{named}; no leader has a quorum" if period.stale == period.leaders else named
+
+
+def _name_stale(leaders: Sequence[Id], ids: Sequence[Id], steps: Sequence[PlaybackStep]) -> str:
+    if len(leaders) == 1:
+        (stale,) = leaders
         position = ids.index(stale)
         term = next((it.term for it in reversed(steps) if it.node == position), 0)
         return f"stale leader: {stale}, term {term}" if term else f"stale leader: {stale}"
-    if period.stale:
-        return f"stale leaders: {_list_nodes(period.stale)}"
-    return f"split brain: {_list_nodes(period.leaders)} lead"
+    return f"stale leaders: {_list_nodes(leaders)}"
 
 
 def _list_nodes(nodes: Sequence[Id]) -> str:

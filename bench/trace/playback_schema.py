@@ -98,7 +98,7 @@ class Leadership(msgspec.Struct, array_like=True):
     leaders: tuple[Id, ...] = ()  # a node that is paused or still catches up is not among them
     stale: tuple[Id, ...] = ()  # those of the `leaders` that are only stale leaders
     name: TwoLeaders | None = None  # of several leaders, if the row counts them
-    text: str = ""  # names them, as in `split brain: 4 and 5 lead`
+    text: str = ""  # names them or a stale leader, as in `split brain: 4 and 5 lead`
 
 
 class Playback(msgspec.Struct, kw_only=True):

@@ -291,7 +291,7 @@ function show(step) {
   if (step < setup) notes.push(["set-up: its messages do not count"]);
   if (cuts.some(({ begin, end }) => begin <= step && step < end))
     notes.push(["network partition"]);
-  if (name) notes.push([text, LOOKS[name]]);
+  if (text) notes.push([text, LOOKS[name ?? "stale leader"]]);
   if (steps.slice(0, step).some(({ changes }) => changes === null))
     notes.push(["not all variables are known"]);
   $("#notes").replaceChildren(

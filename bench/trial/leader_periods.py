@@ -7,7 +7,7 @@ someone else, so this never loads the algorithm that it names.
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby, pairwise
-from operator import itemgetter
+from operator import attrgetter, itemgetter
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -39,7 +39,8 @@ class Period(NamedTuple):
     end: float
     leaders: tuple[Id, ...]  # all that act as leader, by seniority; a paused node does not
     is_served: bool  # whether a quorum follows a leader; otherwise this is downtime
-    stale: tuple[Id, ...] = ()  # those of the `leaders` that are only stale leaders
+    # Those of the `leaders` that are only stale leaders. They stay so after their successor is gone
+    stale: tuple[Id, ...] = ()
 
     @property
     def seconds(self) -> float:
@@ -58,17 +59,23 @@ class LeaderHistory:
 
     Parameters:
         by_majority: whether the algorithm elects by a majority of all nodes.
+        has_real_leases: whether leaders hold leases on real processes, which may wake late.
     """
 
-    def __init__(self, scenario: Scenario, model: Model, by_majority: bool) -> None:
+    def __init__(
+        self, scenario: Scenario, model: Model, by_majority: bool, has_real_leases: bool = False
+    ) -> None:
         self.scenario = scenario
         self.by_majority = by_majority
+        self.has_real_leases = has_real_leases
+        self.timers = dict[Position, Event]()  # the latest that fired at each node
         self.monitor = Monitor(scenario.ids, model)
         self.faults = list[FiredFault]()
 
     def follow(self, event: Event) -> None:
         """Apply the next event. It counts from when it took effect, not when its handler began."""
         monitor = self.monitor
+        held = monitor.open_intervals.get(event.node)
         match event.what:
             case EventKind.EPOCH:
                 monitor.enter(event.effect_time, event.node, event.term)
@@ -76,6 +83,7 @@ class LeaderHistory:
                 monitor.elect(event.effect_time, event.node, event.leader, event.term, check=None)
             case EventKind.TIMER:
                 monitor.fire(event.time, event.node)
+                self.timers[event.node] = event
             case EventKind.CRASH:
                 monitor.die(event.time, event.node)
             case EventKind.RECOVER:
@@ -86,6 +94,22 @@ class LeaderHistory:
                 monitor.resume(event.effect_time, event.node)
         if event.what in FAULT_EVENTS:
             self.faults.append(_to_fired(event))
+        if held is not None and held.end < FOREVER:
+            self.shorten(held, event)
+
+    def shorten(self, ended: LeadershipInterval, event: Event) -> None:
+        """Remove from a leadership that an event has ended what only the machine adds to it.
+
+        These are the rules of the row on real processes: a node that crashes as it wins leads for
+        no time, and a lease ends when its timer is due.
+        """
+        if event.what == EventKind.CRASH:
+            if event.text == "winner-crash":
+                ended.begin = ended.end
+        elif self.has_real_leases:
+            timer = self.timers.get(event.node)
+            if timer and timer.time == event.time and timer.late is not None:
+                ended.end = max(ended.begin, timer.time - timer.late)
 
     def forget_followers(self, before: int) -> None:
         """Drop whom nodes followed `before` a time (ns). Later periods stay the same."""
@@ -104,12 +128,17 @@ class LeaderHistory:
         last_change, last_leader = services[-1]
         kept_quorum = last_leader is not None and last_change <= counted_from
         name = name_two_leaders(self.by_majority, is_violated, kept_quorum)
+        can_be_stale = name is TwoLeaders.STALE_LEADER
+        superseded = _find_superseded(self.monitor.intervals) if can_be_stale else {}
 
         def read_state(interval: tuple[int, int]) -> tuple[tuple[Id, ...], bool, tuple[Id, ...]]:
             time, _ = interval
             _, _, leaders = acting[bisect_right(acting, time, key=itemgetter(0)) - 1]
             _, serving = services[bisect_right(services, time, key=itemgetter(0)) - 1]
-            stale = _list_outdated(leaders, serving) if name is TwoLeaders.STALE_LEADER else []
+            if can_be_stale and serving in leaders:
+                stale = [it for it in leaders if it is not serving]
+            else:
+                stale = [it for it in leaders if superseded.get(id(it), FOREVER) <= time]
             return self.name_nodes(leaders), serving is not None, self.name_nodes(stale)
 
         times = {end, *(time for time, _, _ in acting)}
@@ -134,12 +163,20 @@ class LeaderHistory:
         return tuple(self.scenario.ids[it.position] for it in leaders)
 
 
-def _list_outdated(
-    leaders: Sequence[LeadershipInterval], serving: LeadershipInterval | None
-) -> list[LeadershipInterval]:
-    """Return all leaders but the one that a quorum follows or, without one, of the latest term."""
-    current = max(leaders, key=lambda it: (it is serving, it.key[0], it.begin), default=None)
-    return [it for it in leaders if it is not current]
+def _find_superseded(intervals: Sequence[LeadershipInterval]) -> dict[int, int]:
+    """Return when (ns) each leadership first had a rival of a later term, by its identity.
+
+    Where terms are equal or unknown, the later leader supersedes the earlier one.
+    """
+    since = dict[int, int]()
+    lasting = list[LeadershipInterval]()
+    for new in sorted(intervals, key=attrgetter("begin")):
+        lasting = [it for it in lasting if it.end > new.begin]
+        for old in lasting:
+            loser = min(old, new, key=lambda it: it.key[0])
+            since.setdefault(id(loser), new.begin)
+        lasting.append(new)
+    return since
 
 
 def list_periods(log: Log, by_majority: bool) -> Iterator[Period]:
@@ -162,7 +199,8 @@ def replay_until_end(log: Log) -> Monitor:
 
 
 def _replay(log: Log, by_majority: bool, until: int) -> LeaderHistory:
-    history = LeaderHistory(log.scenario, _read_model(log), by_majority)
+    has_real_leases = log.is_lease and log.engine != "simulate"
+    history = LeaderHistory(log.scenario, _read_model(log), by_majority, has_real_leases)
     for event in sorted(log.events, key=_get_row_time):
         if _get_row_time(event) <= until:
             history.follow(event)

@@ -236,6 +236,62 @@ def test_an_isolated_raft_leader_is_stale_as_in_the_row(live: Callable[..., Live
     assert {it.two_leaders for it in list_periods(log, log.elects_by_majority)} == {None, TwoLeaders.STALE_LEADER}
 
 
+def test_a_stale_leader_gets_no_gold_crown_when_its_successor_crashes(live: Callable[..., Live]) -> None:
+    shown = live("raft", "-n", "4", *PATIENT)
+    page = shown.page
+    old = shown.wait_for_leader()
+    shown.inject("isolate it", old)
+    shown.wait(f"{AGREED} && view.leaders[0] !== {old}")
+    page.click("#kill")
+    shown.wait("view.nodes.some(({ state }) => state === 'down')")
+    assert page.inner_text("#who").startswith(f"No leader has a quorum. {old} is a stale leader of term")
+    assert (page.locator(".stale .id").all_text_contents(), page.locator(".leads").count()) == ([str(old)], 0)
+    assert page.evaluate("view.strip.at(-1)[1]") == "no quorum"
+    assert "no quorum" in page.inner_text("#legend")
+    page.click("#back")
+    shown.wait(f"{AGREED} && view.nodes.every(({{ state }}) => !state)")
+    assert "No quorum for" in page.inner_text("ol")
+
+
+def test_the_clock_goes_on_through_a_click(live: Callable[..., Live]) -> None:
+    shown = live("raft", "-n", "4", *PATIENT)
+    leader = shown.wait_for_leader()
+    # Without a majority, no successor can end the outage
+    for node in (1 + leader % 4, leader, 1 + (leader + 1) % 4):
+        shown.inject("crash it", node)
+        shown.wait(f"view.nodes[place.get({node})].state === 'down'")
+    clock, now, (began, state) = shown.page.evaluate("[view.headline.clock, view.now, view.strip.at(-1)]")
+    assert (state, clock) == ("leaderless", pytest.approx(now - began, abs=0.02))
+    shown.page.click("#back")
+    shown.wait(f"{AGREED} && view.nodes.every(({{ state }}) => !state)")
+    assert shown.page.inner_text("#who").startswith("leaderless. Now")
+
+
+@pytest.mark.parametrize(
+    ("values", "title", "missing"),
+    [
+        ("", "Raft (textbook)", "pre_vote=on, check_quorum=on and heartbeat=1"),
+        ("check_quorum=on", "Raft", "pre_vote=on and heartbeat=1"),
+        ("pre_vote=on check_quorum=on heartbeat=1", "Raft", ""),
+    ],
+)
+def test_it_says_how_it_differs_from_the_measured_variant(
+    live: Callable[..., Live], values: str, title: str, missing: str
+) -> None:
+    page = live("raft", *(f"--param=raft.{it}" for it in values.split())).page
+    assert page.inner_text("h1") == f"{title}, 5 real processes"
+    said = page.locator("#variant").filter(visible=True).all_inner_texts()
+    assert said == ([f"Unlike here, run and trace use {missing}."] if missing else [])
+
+
+@pytest.mark.parametrize(("width", "height"), [(375, 667), (667, 375)])
+def test_a_phone_says_what_the_tools_are_for(live: Callable[..., Live], width: int, height: int) -> None:
+    page = live("raft").page
+    page.set_viewport_size({"width": width, "height": height})
+    assert page.inner_text("#tool").startswith("Click a node to")
+    assert page.evaluate("document.documentElement.scrollWidth") == width
+
+
 @pytest.mark.parametrize(("algorithm", "words", "red"), [("raft", "stale leader", 0), ("bully", "Split brain", 3)])
 def test_halves_are_split_brain_only_without_a_quorum(
     live: Callable[..., Live], algorithm: str, words: str, red: int

@@ -131,6 +131,15 @@ def test_an_older_leader_of_raft_is_drawn_as_stale_and_is_no_win(raft: Any) -> N
     assert raft.locator(".node.leads").all_text_contents() == ["3"]
 
 
+def test_a_stale_leader_gets_no_gold_crown_when_its_successor_crashes(raft: Any) -> None:
+    page = raft.context.browser.new_page()
+    page.goto(f"{raft.url.partition('#')[0]}#{STALE_RAFT} 2x")
+    page.wait_for_selector("#choices button")
+    assert page.inner_text("#status").startswith("1 is a stale leader in term 1, and no leader has a quorum.")
+    assert (page.locator(".node.stale").all_text_contents(), page.locator(".node.leads").count()) == (["1"], 0)
+    page.close()
+
+
 def test_different_tokens_are_split_brain_but_not_the_goal_of_level_7(tab: Any, folder: Path) -> None:
     open_level(tab, folder, 7)
     take(tab, "Ask from node 2", "Ask from node 3", "Grant", "timer of node 1", "Grant")

@@ -163,6 +163,13 @@ def test_each_jump_leads_to_what_it_says(tab: Any, tmp_path: Path) -> None:
     assert page.locator("#stage .healed").count() == 0
 
 
+def test_a_stale_leader_gets_no_gold_crown_when_its_successor_crashes(tab: Any, tmp_path: Path) -> None:
+    page = open_player(tab, tmp_path, "raft", 3, "strike:cut,at=100ms,for=200ms+strike:crash,at=200ms")
+    page.click("#jumps button:text-is('crash')")
+    assert (page.locator("#stage .leads").count(), page.locator("#stage .stale").count()) == (0, 1)
+    assert page.inner_text("#notes .warning").endswith("term 1; no leader has a quorum")
+
+
 def test_a_broadcast_among_many_is_drawn_as_one(tab: Any, tmp_path: Path) -> None:
     page = open_player(tab, tmp_path, "bully", 16, "none")
     page.evaluate("seek(16)")

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from algorithms import ALGORITHMS
 from bench.engines.base.validate_grid import needs_perfect_detector
 from bench.engines.simulate.recording import record
-from bench.live.leadership import LEADERLESS
+from bench.live.leadership import LEADERLESS, Headline
 from bench.live.view_model import LiveView, LiveViewModel
 from bench.report.data.classification import Outcome
 from bench.report.data.load import load_results
@@ -31,6 +31,7 @@ from bench.trial.scenario import Scenario, find_algorithm
 from bench.trial.two_leaders import TwoLeaders
 from tests.helpers.fake_runs import write_run
 from tests.helpers.nightly import parametrize
+from tests.helpers.process_trials import LEASE
 from tests.helpers.timelines import plan_timeline
 
 # Each of these can violate safety although it has a quorum
@@ -64,9 +65,9 @@ def draw_scenario(seed: int) -> Scenario:
     return plan_timeline("+".join(clicks), algorithm, n, seed, horizon="2s", **detector)
 
 
-def make_view_model(scenario: Scenario) -> LiveViewModel:
+def make_view_model(scenario: Scenario, **more: bool) -> LiveViewModel:
     node_class = scenario.node_class
-    history = LeaderHistory(scenario, node_class.model, elects_by_majority(scenario))
+    history = LeaderHistory(scenario, node_class.model, elects_by_majority(scenario), **more)
     classes = {name: classify(kind) for kind, name in name_kinds(node_class).items()}
     return LiveViewModel(history, classes, beats=False, began=0)
 
@@ -195,3 +196,63 @@ def test_a_crash_ends_a_pause() -> None:
     assert [it.fault for it in view_model.restoring_injections()] == [crash]
     view_model.follow([Event(3, 0, EventKind.RECOVER, text=crash)])
     assert view_model.show(4).nodes[0].state == ""
+
+
+def click(seconds: float, node: int, what: EventKind) -> list[Event]:
+    return [Event(round(seconds * 1e9), node, what, text=f"strike:crash,at=0s,node={node}")]
+
+
+@pytest.mark.parametrize(
+    ("leaders", "state", "stale"),
+    [
+        (2, "no quorum", "1 is a stale leader of term 1."),
+        (3, "stale leader", "1 is a stale leader of term 1. 2 is a stale leader of term 2."),
+    ],
+)
+def test_leaders_stay_stale_when_the_last_successor_crashes(leaders: int, state: str, stale: str) -> None:
+    scenario = plan_timeline("none", ids="ascending")
+    view_model = make_view_model(scenario)
+    for winner in range(leaders):
+        view_model.follow(elect(scenario, winner, winner, 1 + winner, range(winner, 5)))
+    view_model.follow(click(5, leaders - 1, EventKind.CRASH))
+    view = view_model.show(7 * 10**9)
+    assert view.headline == Headline(state, pytest.approx(2000), f"No leader has a quorum. {stale}")
+    assert (view.leaders, view.strip[-1][1], view.nodes[0].stale) == ([], state, True)
+
+    # The outage goes on while they step down, and only that part is leaderless
+    view_model.follow(Event(8 * 10**9, it, EventKind.EPOCH, term=9) for it in range(leaders - 1))
+    view_model.follow(elect(scenario, 9, 4, 9, {*range(5)} - {leaders - 1}))
+    view = view_model.show(10 * 10**9)
+    assert view.headline == Headline("one leader", "4.00 s", "without a quorum. Now 5 leads.")
+    assert "No quorum for 3.00 s. Leaderless for 1.00 s." in view.fault_log[-1].then
+
+
+def test_the_clock_has_a_whole_outage_across_clicks_and_beyond_the_strip() -> None:
+    scenario = plan_timeline("none", ids="ascending")
+    view_model = make_view_model(scenario)
+    view_model.follow(elect(scenario, 1, 0, 1, range(5)) + click(10, 0, EventKind.CRASH))
+    view_model.follow(click(20, 1, EventKind.CRASH) + click(110, 1, EventKind.RECOVER))
+    assert view_model.show(111 * 10**9).headline.clock == pytest.approx(101_000)
+    view_model.follow(elect(scenario, 112, 2, 2, range(1, 5)))
+    assert view_model.show(300 * 10**9).headline == Headline("one leader", "102 s", "leaderless. Now 3 leads.")
+    view_model.follow(click(301, 0, EventKind.RECOVER))
+    assert view_model.show(302 * 10**9).headline.clock == "Node 3"
+
+
+def test_the_clock_has_a_whole_split_brain_across_clicks() -> None:
+    scenario = plan_timeline("none", "bully", ids="ascending")
+    view_model = make_view_model(scenario)
+    view_model.follow(elect(scenario, 1, 4, 1, range(5)) + elect(scenario, 2, 1, 2, range(2)))
+    view_model.follow(click(5, 2, EventKind.CRASH))
+    assert view_model.show(6 * 10**9).headline.clock == pytest.approx(4000)
+
+
+@pytest.mark.parametrize(("late_s", "is_split"), [(2, False), (0.5, True)])
+def test_a_lease_ends_when_its_timer_is_due(late_s: float, is_split: bool) -> None:
+    scenario = plan_timeline("none", LEASE, ids="ascending")
+    view_model = make_view_model(scenario, has_real_leases=True)
+    view_model.follow(elect(scenario, 0, 0, 1, range(5)) + elect(scenario, 2, 1, 1, range(1, 5)))
+    timer = Event(3 * 10**9, 0, EventKind.TIMER, late=round(late_s * 1e9))
+    view_model.follow([timer, Event(timer.time, 0, EventKind.ELECT, term=1, work=10)])
+    view = view_model.show(4 * 10**9)
+    assert ("Split brain" in view.fault_log[0].then) == ("split brain" in dict(view.strip).values()) == is_split

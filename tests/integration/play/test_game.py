@@ -94,6 +94,18 @@ def test_an_older_leader_of_raft_is_stale_and_no_win() -> None:
     assert game.list_goals(scene.number) == []
 
 
+def test_a_leader_stays_stale_when_its_successor_crashes() -> None:
+    scene = reach(open_game(algorithms="raft", crashes="1"), f"{STALE_RAFT} 2x")
+    assert [seat.stale for seat in scene.seats] == [True, False, False]
+    assert scene.verdict == "1 is a stale leader in term 1, and no leader has a quorum"
+
+
+@pytest.mark.parametrize("steps", ["2@election", "1x"])
+def test_one_candidate_or_one_crash_makes_no_leader_stale(steps: str) -> None:
+    scene = reach(open_game(algorithms="raft", crashes="1"), f"0! 1! 2! 0@election 2<0 0<2 {steps}")
+    assert (scene.seats[0].leader, scene.seats[0].stale, scene.verdict) == (1, False, "")
+
+
 def test_two_leaders_of_one_term_are_split_brain_even_one_after_the_other() -> None:
     game = open_game(**LEVELS[4].options, crashes="1")
     finish(game)

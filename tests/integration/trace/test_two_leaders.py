@@ -11,6 +11,8 @@ from matplotlib.figure import Figure
 from msgspec.structs import replace
 
 from bench.engines.simulate.recording import record
+from bench.report.data.classification import Outcome
+from bench.report.plots.timeline import Strip
 from bench.trace.diagram import CRASH_COLOUR
 from bench.trace.gif import draw_step, place_nodes
 from bench.trace.playback import make_playback
@@ -20,6 +22,7 @@ from bench.trial.events import Event, make_log
 from bench.trial.execution_record import FOREVER, EventKind
 from bench.trial.format_names_and_units import format_ms
 from bench.trial.labels import MAJORITY
+from bench.trial.leader_periods import list_periods
 from bench.trial.measure_row import make_row
 from bench.verify.counterexample import make_counterexample_log
 from bench.verify.replay_walk_shrink import follow_schedule
@@ -37,6 +40,7 @@ OTHER_FAULTS = (
     *("partition:leader-alone", "partition:halves", "cut:f1/f2-4", "partition:leader-alone,for=1s+drift:0.45"),
 )
 FAULTS = st.integers(0, 10**6).map(draw_timeline) | st.sampled_from(OTHER_FAULTS)
+OUTLASTS_SUCCESSOR = "strike:cut,at=500ms,for=2s+strike:crash,at=1500ms"
 STEP_ROUNDING_MS = 0.001
 
 
@@ -66,6 +70,7 @@ def measure_overlap_ms(playback, end_ms):
 @given(st.sampled_from(ALGORITHMS), FAULTS, st.integers(0, 9))
 @example("raft", "pause:leader,for=1s", 0)
 @example("raft", "partition:leader-alone,for=1s", 0)
+@example("raft", OUTLASTS_SUCCESSOR, 0)
 @example("bully", "partition:leader-alone,for=1s", 0)
 def test_the_player_has_the_two_leaders_of_the_row(algorithm, fault, rep):
     execution, row, log = simulate(algorithm, fault, rep)
@@ -145,10 +150,40 @@ def test_an_overlap_has_a_step_although_the_handler_that_ends_it_began_first():
     assert [(it.step, it.leaders) for it in make_playback(log).leaderships[2:]] == [(3, (1, 2)), (4, (2,))]
 
 
-def test_an_overlap_that_the_row_blames_on_the_machine_is_none():
-    events = (Event(100, 1, EventKind.ELECT, leader=2, term=2), Event(120, 0, EventKind.EPOCH, term=2))
-    assert list_names(write_log(20e-9, *events)) == ["split brain"]
-    assert list_names(write_log(0, *events)) == []
+@pytest.mark.parametrize(
+    ("algorithm", "engine", "late", "names"),
+    [
+        (LEASE, "processes", 30, []),
+        (LEASE, "processes", 10, ["split brain"]),
+        (LEASE, "simulate", 30, ["split brain"]),
+        ("bully", "processes", 30, ["split brain"]),
+    ],
+)
+def test_only_a_lease_on_real_processes_ends_when_its_timer_is_due(algorithm, engine, late, names):
+    log = write_log(
+        None,
+        Event(100, 1, EventKind.ELECT, leader=2, term=2),
+        Event(120, 0, EventKind.TIMER, late=late),
+        Event(120, 0, EventKind.EPOCH, term=2, work=5),
+    )
+    _, _, simulated = simulate(algorithm, "none")
+    assert list_names(replace(log, engine=engine, is_lease=simulated.is_lease)) == names
+
+
+def test_a_real_process_that_crashes_as_it_wins_is_no_second_leader():
+    log = write_log(None, Event(100, 1, EventKind.ELECT, leader=2, term=2), Event(120, 1, EventKind.CRASH))
+    assert list_names(log) == ["split brain"]
+    log.scenario = plan_timeline("winner-crash", "bully", ids="ascending")
+    log.events[-1].text = log.scenario.plan.crash_point.fault
+    assert list_names(log) == []
+
+
+def test_a_leader_that_outlasts_its_successor_is_stale_and_serves_nobody():
+    _, _, log = simulate("raft", OUTLASTS_SUCCESSOR)
+    periods = list(list_periods(log, by_majority=True))
+    alone = [it for it in periods if it.stale == it.leaders != ()]
+    assert alone
+    assert {Strip("", log, True).classify(it) for it in alone} == {Outcome.NO_LEADER}
 
 
 FIRST_TERM = "0! 1! 2! 0@election 1<0 0<1"
