@@ -1,6 +1,8 @@
 """Benchmark an election in a pytest suite, with the `benchmark` fixture of pytest-benchmark."""
 
 import warnings
+from collections import Counter
+from enum import Enum
 from statistics import median_low
 from typing import Any
 
@@ -17,7 +19,7 @@ from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.projection.find_costs import find_costs
 from bench.runs.single_trial import single_trial_settings
 from bench.trial.execution_record import EventKind
-from bench.trial.fault_log import has_ending, list_targets
+from bench.trial.fault_log import has_ending, list_ending_times, list_targets
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 
@@ -29,6 +31,14 @@ COUNTS = ("messages", "announcements", "bytes", "causal_depth")
 # Seconds: one tick of the engines' clocks. pytest-benchmark reads any change from 0 as infinite,
 # even that to 0
 MIN_TIME = 1e-9
+
+
+class Untimed(Enum):
+    """Why a trial has no time. Each value follows the name of the fault in a warning."""
+
+    NO_ELECTION = "found no target, or no election followed it"
+    NO_WINNER = "caused no failover, and the final leader was elected before it"
+    WON_AFTER_FAULT = "caused no failover, and the last election was won only after it had ended"
 
 
 def benchmark_trials(
@@ -54,11 +64,11 @@ def benchmark_trials(
     info["messages_min"] = min(row.messages for row in rows)
     info["messages_max"] = max(row.messages for row in rows)
 
-    times = [max(MIN_TIME, it) for it in map(measure_election, rows) if it is not None]
-    if untimed := len(rows) - len(times):
+    measured = [measure_election(row) for row in rows]
+    for reason, untimed in Counter(it for it in measured if isinstance(it, Untimed)).items():
         what = f"no time is recorded for {untimed} of {len(rows)} trials"
-        why = f"{first.fault} found no target, or no election followed it"
-        warnings.warn(f"{what}: {why}", ElectionBenchWarning, 3)
+        warnings.warn(f"{what}: {first.fault} {reason.value}", ElectionBenchWarning, 3)
+    times = [max(MIN_TIME, it) for it in measured if not isinstance(it, Untimed)]
     if times:
         record_times(benchmark, times)
     return rows
@@ -87,8 +97,8 @@ def run_cell(options: dict[str, Any]) -> tuple[list[Trial], Scenario]:
     return rows, planned.make(rows[0].trial).scenario
 
 
-def measure_election(row: Trial) -> float | None:
-    """Return the seconds that the election of a trial took, or None if its fault led to none.
+def measure_election(row: Trial) -> float | Untimed:
+    """Return the seconds that the election of a trial took, or why it has no time.
 
     After a fault that ends, such as a pause, the last node agrees only when it has ended. Then the
     time is that until the successor took office, and AssertionError says that there was none.
@@ -96,23 +106,31 @@ def measure_election(row: Trial) -> float | None:
     if has_ending(row.fault_log):
         return time_to_successor(row)
     if not row.faults_fired and row.invalid_reason:
-        return None
+        return Untimed.NO_ELECTION
     won = time_to_winner(row)
-    if won is None:
-        # The phases begin at the last crash, which may be that of a follower after the failover
-        return row.failover_s
-    return won + (row.agree_s or 0.0)
+    if won is not None:
+        return won + (row.agree_s or 0.0)
+    # The phases begin at the last crash, which may be that of a follower after the failover
+    return Untimed.NO_ELECTION if row.failover_s is None else row.failover_s
 
 
-def time_to_successor(row: Trial) -> float | None:
+def time_to_successor(row: Trial) -> float | Untimed:
     """Return the seconds from a fault that ends until a successor took office."""
     if row.failover_s is not None:
         return row.failover_s
-    # A false suspicion disables no leader, so its election is no failover
+    # An election is no failover if the fault did not disable the leader, as under a false suspicion
+    won = time_to_winner(row)
     if list_targets(row.fault_log, EventKind.SUSPECT):
-        return time_to_winner(row)
-    hint = "there is no election to time; aim the fault at the leader, or make it longer"
-    raise AssertionError(f"trial {row.trial} (seed {row.seed}) replaced no leader: {hint}")
+        return Untimed.NO_ELECTION if won is None else won
+    if row.leader_changes == 0 and not row.overlap_s:
+        hint = "there is no successor to time; aim the fault at the leader, or make it longer"
+        raise AssertionError(f"trial {row.trial} (seed {row.seed}) replaced no leader: {hint}")
+    if won is None:
+        return Untimed.NO_WINNER
+    # Such a time would be the length of the fault
+    if won > max(list_ending_times(row.fault_log)):
+        return Untimed.WON_AFTER_FAULT
+    return won
 
 
 def time_to_winner(row: Trial) -> float | None:

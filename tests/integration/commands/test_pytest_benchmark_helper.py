@@ -8,11 +8,13 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 from types import SimpleNamespace
+from typing import Any
 from unittest.mock import patch
 
 import pytest
 from election_bench import benchmark_election
 
+from bench.trial.row import Trial
 from tests import ROOT
 
 ON_PIPES = {"profile": "pipes", "engine": "simulate"}
@@ -158,3 +160,24 @@ def test_a_comparison_passes_on_equal_elections_and_fails_on_slower_ones(tmp_pat
 def test_cores_cost_cpu_time() -> None:
     (took,) = record("ring", nodes=16, cores=1, costs=ROOT / "results/reference", trials=1)
     assert took > 16 * 16 * 1e-6, "each of the messages takes at least a microsecond"
+
+
+def run_default(algorithm: str, fault: str, **options: Any) -> tuple[list[Trial], list[float]]:
+    """Return the rows and the recorded times under the default conditions."""
+    benchmark = SimpleNamespace(disabled=False, extra_info={})
+    with patch("bench.commands.pytest_benchmark_helper.record_times") as record_times:
+        rows = benchmark_election(benchmark, algorithm, faults=fault, engine="simulate", **options)
+    return rows, record_times.call_args.args[1]
+
+
+def test_a_leader_that_is_replaced_although_it_kept_its_quorum_gives_the_election() -> None:
+    rows, times = run_default("paxos", "cut:leader-f1,for=2s", trials=3)
+    assert [(row.failover_s, row.leader_changes) for row in rows] == [(None, 1)] * 3
+    assert times == pytest.approx([0.285, 0.2975, 0.2725])
+
+
+def test_an_election_that_only_the_end_of_the_fault_decides_has_no_time() -> None:
+    with pytest.warns(UserWarning, match="3 of 4 trials: .* the last election was won only after it had ended"):
+        rows, times = run_default("bully", "partition:halves,for=2s", trials=4, allow_split_brain=True)
+    assert all(row.overlap_s > 1.8 for row in rows)
+    assert times == [rows[0].failover_s]

@@ -14,6 +14,7 @@ from algorithms import ALGORITHMS
 from bench.commands.pytest_benchmark_helper import run_cell
 from bench.commands.pytest_checks import describe_split_brain, has_split_brain
 from bench.trial.row import Trial
+from tests import ROOT
 from tests.helpers.nightly import parametrize
 
 PARTITION = "partition:leader-alone,for=1s"
@@ -94,6 +95,13 @@ def test_an_overlap_that_the_model_allows_fails_only_on_request(algorithm: str, 
 def test_a_stale_leader_never_fails() -> None:
     rows = run_test("raft", PARTITION, profile="pipes", allow_split_brain=False)
     assert all(row.overlap_s for row in rows)
+
+
+def test_the_manuals_stale_leader_occurs_under_the_default_conditions() -> None:
+    manual = (ROOT / "bench/docs/pytest.md").read_text(encoding="utf-8")
+    (param,) = re.findall(r'Raft\'s isolated leader with `param="(.*?)"`', manual)
+    rows = run_test("raft", "partition:leader-alone,for=2s", param=param, allow_split_brain=False)
+    assert all(row.overlap_s > 1 for row in rows)
 
 
 def test_a_rival_of_a_leader_with_a_quorum_fails_within_the_model(tmp_path: Path) -> None:
