@@ -100,7 +100,7 @@ def draw_step(axis: Axes, playback: Playback, places: Sequence[Point], step: int
         axis.add_patch(Polygon(ends, closed=False, edgecolor="#DDDDDD", linewidth=1))
 
     for hop in playback.path:
-        if hop.sent <= step:
+        if hop.sent <= step < hop.until:
             ends = [places[hop.source], places[hop.target]]
             axis.add_patch(Polygon(ends, closed=False, edgecolor=GREY, linewidth=3.5))
 

@@ -1,6 +1,6 @@
 """Turn the log of a trial into the steps that the HTML player and the GIF show."""
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections import defaultdict, deque
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
@@ -192,12 +192,17 @@ class PlaybackBuilder:
         """List the hops of the critical path. A heartbeat among them has no flight."""
         times = [step.time for step in self.steps]
         hops = []
-        for part in self.path.parts:
-            if part.kind is PartKind.LINK and part.event is not None:
+        outages = [parts for parts in self.path.outages if parts]
+        later = [bisect_left(times, to_ms(self.log, it[0].begin)) + 1 for it in outages[1:]]
+        spans = pairwise([0, *later, len(times) + 1])
+        for parts, (begin, until) in zip(outages, spans, strict=False):
+            for part in parts:
+                if part.kind is not PartKind.LINK or part.event is None:
+                    continue
                 receipt = self.log.events[part.event]
                 flight = self.in_flight.get(receipt.message)
                 sent = flight.sent if flight else bisect_right(times, to_ms(self.log, part.begin))
-                hops.append(CriticalHop(receipt.peer, receipt.node, sent))
+                hops.append(CriticalHop(receipt.peer, receipt.node, max(sent, begin), until))
         return hops
 
     def is_idle(self, moment: DescribedStep, number: int) -> bool:

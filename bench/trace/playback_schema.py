@@ -89,6 +89,7 @@ class CriticalHop(msgspec.Struct, array_like=True):
     source: Position
     target: Position
     sent: int
+    until: int  # the step with which the next outage begins, or one after the last step
 
 
 class Leadership(msgspec.Struct, array_like=True):

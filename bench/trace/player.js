@@ -27,7 +27,7 @@ const flights = read(
 );
 const timers = read(trial.timers, "node", "name", "begin", "end", "since", "due"),
   cuts = read(trial.cuts, "begin", "end", "links"),
-  path = read(trial.path, "source", "target", "sent");
+  path = read(trial.path, "source", "target", "sent", "until");
 const leaderships = read(trial.leaderships, "step", "leaders", "stale", "name", "text"),
   leadership = step => leaderships.findLast(it => it.step <= step);
 
@@ -89,7 +89,7 @@ function showNodes(step, now) {
       ["role", role(it, node.id)],
       ["role", it.state === "paused" ? "is paused" : ""],
       ["term", repeated && it.term && !it.stale ? `election ${it.term}` : ""],
-      ["timer", waiting.has(position) ? " " : ""],
+      ["timer", waiting.has(position) ? "waits" : ""],
     ].filter(([, text]) => text);
     if (position === acting && steps[step - 1].mark === "swallowed")
       told.unshift(["gone", "ignores it"]);
@@ -124,8 +124,9 @@ function showLinks(step, now) {
   for (const link of used.size > 4 * n && crowd ? [] : used)
     if (!cut.has(link)) line(link, { class: "link" });
   for (const [link, look] of cut.size > 100 ? [] : cut) line(link, { class: look });
-  for (const { source, target, sent } of path)
-    if (sent <= step) line(source * n + target, { class: "critical" });
+  for (const { source, target, sent, until } of path)
+    if (sent <= step && step < until && !cut.has(source * n + target))
+      line(source * n + target, { class: "critical" });
 }
 
 function rearranged() {
@@ -218,7 +219,7 @@ function showTimers(time) {
         ? `${round * Math.min(1, left / (timer.due - timer.since))} ${round}`
         : "",
     });
-    if (clock) clock.textContent = timer ? `waits ${ms(left)}` : "";
+    if (clock) write(clock, timer ? `waits ${ms(left)}` : "");
   });
   const waiting = wait?.mark === "wait" && Math.ceil(time) !== 0;
   waits.replaceChildren();
@@ -242,7 +243,11 @@ function showTimers(time) {
 
 const log = $("ol"),
   LOOKS = { "split brain": "alarm", "stale leader": "warning" };
-let told = 0; // how many steps the log has
+// The layout of thousands of entries takes seconds, so earlier ones are in blocks that the browser lays out only when they come into view
+const BLOCK = 250,
+  blocks = [];
+let told = 0, // how many steps the log has
+  packed = 0; // how many blocks it begins with
 
 function tell(step) {
   const { node, time, text, state, news, mark } = steps[step],
@@ -281,6 +286,28 @@ function tell(step) {
   return item;
 }
 
+function block(place) {
+  if (!blocks[place]) {
+    blocks[place] = document.createElement("div");
+    for (let step = place * BLOCK; step < (place + 1) * BLOCK; step++)
+      blocks[place].append(tell(step));
+  }
+  return blocks[place];
+}
+
+function showLog(step) {
+  const earlier = Math.max(0, Math.floor(step / BLOCK) - 1);
+  if (earlier !== packed) {
+    log.replaceChildren(...Array.from({ length: earlier }, (_, place) => block(place)));
+    packed = earlier;
+    told = earlier * BLOCK;
+  }
+  for (; told > step; told--) log.lastChild.remove();
+  for (; told < step; told++) log.append(tell(told));
+  // To the end, but no further than the beginning of the current entry
+  log.scrollTop = log.lastChild?.offsetTop ?? 0;
+}
+
 function show(step) {
   const now = stand(step),
     { name, text } = leadership(step),
@@ -305,9 +332,7 @@ function show(step) {
   $("#count").textContent = `${counted.length} of ${flights.filter(({ counts }) => counts).length}`;
   $("#at").value = step;
   $("#at").setAttribute("aria-valuetext", steps[step - 1]?.text ?? "start");
-  for (; told > step; told--) log.lastChild.remove();
-  for (; told < step; told++) log.append(tell(told));
-  log.scrollTop = log.scrollHeight;
+  showLog(step);
 }
 
 // -- playing -----------------------------------------------------------------------------------------------------------

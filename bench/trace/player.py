@@ -23,7 +23,9 @@ def fill_template(template: Path, data: Any) -> str:
     own = [template.with_suffix(suffix) for suffix in (".css", ".js")]
     for part in (*shared, *own):
         if part.name.upper() in html:
-            html = html.replace(part.name.upper(), part.read_text(encoding="utf-8"))
+            # Indentation would only add to the size of every page
+            lines = part.read_text(encoding="utf-8").splitlines()
+            html = html.replace(part.name.upper(), "".join(f"{it.lstrip()}\n" for it in lines))
     return html.replace('"TRIAL"', format_script_data(data))
 
 

@@ -135,29 +135,66 @@ function pose(position, { leader, state, stale, believes }) {
   });
 }
 
+// -- the texts beside the nodes ----------------------------------------------------------------------------------------
+
+function findSpace(node) {
+  // where its lines may stand: inside the stage, and clear of the other nodes, their crowns and their lines
+  const x = node.x + node.side * (radius + 10),
+    wide = (node.side > 0 ? width - x : x) - 1;
+  let top = 2,
+    bottom = height - 3;
+  for (const other of nodes) {
+    if (other === node || other.side !== node.side) continue;
+    const between = (node.y + other.y) / 2,
+      inColumn = node.side * (other.x - x) > -radius - 6;
+    if (other.y < node.y) top = Math.max(top, between, inColumn ? other.y + radius + 6 : 0);
+    else bottom = Math.min(bottom, between, inColumn ? other.y - 1.55 * radius - 3 : height);
+  }
+  return { x, y: node.y, side: node.side, wide, top, bottom };
+}
+
+function write(text, value) {
+  // the value of a line, shortened until the line fits
+  const words = text.lastChild;
+  words.data = value;
+  for (let kept = value.length; kept > 0; ) {
+    const excess = text.getComputedTextLength() / text.dataset.wide;
+    if (excess <= 1) return;
+    kept = Math.min(kept - 1, Math.ceil(kept / excess));
+    words.data = `${value.slice(0, kept)}…`;
+  }
+}
+
 function describe(position, told, central = false) {
   // the lines beside a node, or in the middle: [class, text, name]
   const node = nodes[position],
-    some = told.slice(0, lines || 12),
     high = 1.125 * letter,
-    x = central ? width / 2 - 5 * letter : node.x + node.side * (radius + 13);
-  const y = central
-    ? height / 2 - (some.length * high) / 2
-    : Math.max(2, Math.min(height - some.length * high - 3, node.y - (some.length * high) / 2));
-  some.forEach(([kind, value, name], place) => {
-    const room =
-      Math.floor((central ? 14 * letter : node.side > 0 ? width - x : x) / (0.57 * letter)) -
-      (name ? name.length + 1 : 0);
-    const text = draw(node.facts, "text", {
-      class: kind,
-      x,
-      y: y + (place + 0.8) * high,
-      "text-anchor": central || node.side > 0 ? "start" : "end",
-    });
+    middle = { x: width / 2 - 5 * letter, y: height / 2, side: 1, wide: 14 * letter },
+    { x, y, side, wide, top = 2, bottom = height - 3 } = central ? middle : findSpace(node);
+  const most = Math.max(1, Math.min(lines || 12, Math.floor((bottom - top) / high))),
+    left = [...told],
+    texts = [];
+  while (left.length && texts.length < most) {
+    const [kind, value, name] = left.shift(),
+      look = { class: kind, x, "text-anchor": side > 0 ? "start" : "end", "data-wide": wide },
+      text = draw(node.facts, "text", look);
     if (name) draw(text, "tspan", { class: "name" }, `${name} `);
-    text.append(value.length > room ? `${value.slice(0, Math.max(1, room - 1))}…` : value);
+    text.append(value);
+    // Words that are too long go on in the next line, while a variable is shortened
+    const parts = value.match(/(.+), (.+)/) ?? value.match(/(.+) (.+)/);
+    if (!name && parts && text.getComputedTextLength() > wide) {
+      text.remove();
+      left.unshift([kind, parts[1]], [kind, parts[2]]);
+      continue;
+    }
+    write(text, value);
+    // If not even its name fits, a variable is left out
+    if (name && text.getComputedTextLength() > wide) text.remove();
+    else texts.push(text);
     if (kind === "timer") node.clock = text;
-  });
+  }
+  const first = Math.max(top, Math.min(bottom - texts.length * high, y - (texts.length * high) / 2));
+  texts.forEach((text, place) => set(text, { y: first + (place + 0.8) * high }));
 }
 
 function capsule(parent, kind, text, high) {

@@ -216,3 +216,79 @@ def test_a_phone_has_the_unit_and_the_legend(tab: Any, tmp_path: Path, size: tup
     legend = page.get_by_text("ms since the fault · bold: the critical path")
     assert legend.is_visible()
     assert page.evaluate("[document.documentElement.scrollWidth, document.documentElement.scrollHeight]") == [*size]
+
+
+def open_trial(tab: Any, folder: Path, algorithm: str, **options: Any) -> Any:
+    show(play(algorithm, **options)[1], folder / "election.html")
+    tab.goto((folder / "election.html").as_uri())
+    return tab
+
+
+def test_the_critical_path_covers_no_cut_link(tab: Any, tmp_path: Path) -> None:
+    page = open_trial(tab, tmp_path, "raft", nodes=3, faults="leader-crash+partition:leader-alone,at=3s,for=1s")
+    look = "['.cut', 'path.critical'].map(it => [...stage.querySelectorAll(it)].map(line => line.getAttribute('d')))"
+    seen = page.evaluate(f"steps.map((_, place) => (seek(place + 1), {look}))")
+    assert {line for cuts, _ in seen for line in cuts} & {line for _, path in seen for line in path}
+    assert [set(cuts) & set(path) for cuts, path in seen if set(cuts) & set(path)] == []
+
+
+def test_a_cut_that_causes_no_outage_takes_precedence_over_the_path(tab: Any, tmp_path: Path) -> None:
+    page = open_trial(tab, tmp_path, "raft", faults="leader-crash")
+    page.keyboard.press("End")
+    assert page.locator("path.critical").count() > 0
+    links = "path.map(({ source, target }) => [source, target])"
+    page.evaluate(f"cuts.push({{ begin: last, end: last + 1, links: {links} }}), rearranged()")
+    assert page.locator("path.critical").count() == 0 < page.locator("#stage .cut").count()
+
+
+def test_the_stage_shows_the_path_of_one_outage(tab: Any, tmp_path: Path) -> None:
+    page = open_trial(tab, tmp_path, "raft", faults="leader-crash+crash:leader,at=3s")
+    second = page.evaluate("trial.jumps.crash[1]")
+    drawn = [
+        page.evaluate(f"seek({step}), stage.querySelectorAll('.critical').length") for step in (second - 2, second)
+    ]
+    assert drawn[0] > drawn[1] == 0
+    page.keyboard.press("End")
+    hops = page.evaluate(f"path.filter(hop => hop.sent >= {second}).length")
+    assert page.locator("path.critical").count() == hops > 0
+
+
+# The texts that leave the stage or touch a crown or another text, and whether the current entry's beginning is hidden
+FIND_CLIPPED = """() => {
+  const box = it => it.getBoundingClientRect(), edge = box(stage), found = [];
+  const meet = (a, b) => a.left < b.right && b.left < a.right && a.top + 2 < b.bottom && b.top + 2 < a.bottom;
+  const texts = [...stage.querySelectorAll(".facts text")];
+  for (const text of texts) {
+    const own = box(text), others = texts.filter(it => it.parentNode !== text.parentNode);
+    const obstacles = [...stage.querySelectorAll(".leads .crown, .stale .crown"), ...others];
+    const isOutside = own.left < edge.left - 1 || own.right > edge.right + 1;
+    const isShortened = text.matches(".role, .timer") && text.textContent.endsWith("…");
+    if (isOutside || isShortened || obstacles.some(it => meet(own, box(it)))) found.push(text.textContent);
+  }
+  if (box(log.lastChild).top < box(log).top - 1 || box(log.lastChild).top > box(log).bottom - 20) found.push("the log");
+  return found;
+}"""
+
+
+# The first two are the sizes of a report's player on screens of 375 × 667 and 1366 × 768
+@pytest.mark.parametrize("size", [(363, 620), (1334, 700), (667, 375)])
+def test_no_label_is_clipped_or_covered(tab: Any, tmp_path: Path, size: tuple[int, int]) -> None:
+    tab.set_viewport_size(dict(zip(("width", "height"), size, strict=True)))
+    page = open_trial(tab, tmp_path, "raft", faults="partition:leader-alone,for=2s", param="raft.check_quorum=off")
+    found = page.evaluate(f"steps.flatMap((_, place) => (seek(place + 1), arrange(), ({FIND_CLIPPED})()))")
+    assert set(found) == set()
+    page.click("#jumps button:text-is('stale leader')")
+    assert page.locator("#stage .role", has_text="stale leader").count() == 1
+
+
+def test_a_long_log_is_whole_but_only_its_end_is_laid_out(tab: Any, tmp_path: Path) -> None:
+    page = open_player(tab, tmp_path, "bully", 40, "none")
+    last = page.evaluate("last")
+    assert last > 1500
+    laid_out = "[...log.querySelectorAll('li')].filter(it => it.checkVisibility({contentVisibilityAuto: true})).length"
+    assert page.evaluate(f"seek(last), {laid_out}") < 500
+    for step in (last, 1000, 999, 1000, 499, last):
+        texts = f"seek({step}), [...log.querySelectorAll('li')].map(it => it.textContent)"
+        assert page.evaluate(texts) == page.evaluate(f"steps.slice(0, {step}).map((_, it) => tell(it).textContent)")
+    page.locator("li").nth(299).click()
+    assert page.input_value("#at") == "300"
