@@ -401,24 +401,28 @@ def play(
     split brain?
 
     Two leaders at once win, unless one is only a stale leader of a quorum algorithm such as Raft.
-    The model checker knows the shortest solution, or that there is none. ALGORITHM is a name from
-    `list`, file.py:Class or ./program. Without ALGORITHM, you play a series of levels.
+    The model checker searches up to 60,000 states for the shortest solution. If the game has more,
+    it looks for options under which it finishes. ALGORITHM is a name from `list`, file.py:Class or
+    ./program. Without ALGORITHM, you play a series of levels.
+
+    If you set no option of the game, bully and raft have one term, and randomized and sublinear no
+    crash, so that the search finishes.
 
     Example: election-bench play bully -n 2
     """
     from bench._support.text_files import expand_home
     from bench.play.main import show_game
-    from bench.verify.options import parse_verify_options
+    from bench.play.smaller_games import read_setup
 
-    options = None
+    setup = None
     typed = [name.replace("_", "-") for name in (*given, "on_time") if was_typed(name)]
     if algorithm:
         fixed = {"late_timers": not on_time, "hunt": None, "limit": None, "out": ""}
-        options = parse_verify_options(given | fixed | {"algorithms": expand_home(algorithm)})
+        setup = read_setup(given | fixed | {"algorithms": expand_home(algorithm)}, bool(typed))
     elif typed:
         reason = "the levels have fixed settings; name an algorithm, such as: play bully"
         raise BadInputError(f"--{typed[0]}: {reason}")
-    show_game(options, out, port or 0, not no_browser)
+    show_game(setup, out, port or 0, not no_browser)
 
 
 @cli.command(

@@ -194,7 +194,8 @@ function describeOutlook() {
   }
   if (far === -1) return ["Your goal is unreachable from here. Go back.", ""];
   if (scene.searching) return [`The model checker is searching: ${known} states so far.`, ""];
-  return [`Inconclusive: the model checker stopped after ${known} states.`, ""];
+  const advice = scene.finishes_with && ` It finishes with ${scene.finishes_with}.`;
+  return [`Inconclusive: the model checker stopped after ${known} states.${advice}`, ""];
 }
 
 function setStatus(text, kind) {
@@ -437,8 +438,6 @@ if (page.level) {
     at = number => (isFile ? `${number}.html` : `../${number}/`);
   $("nav").hidden = false;
   $("nav span").textContent = `Level ${page.level} of ${page.levels}`;
-  $("#before").textContent = page.before;
-  $("#before").hidden = false;
   $("#after").textContent = page.after;
   for (const [link, number] of [
     ["#previous", page.level - 1],
@@ -449,6 +448,8 @@ if (page.level) {
   }
   $("#onward").href = $("#next").href;
 }
+$("#before").textContent = page.before;
+$("#before").hidden = !page.before;
 $("#scope").textContent =
   `Fault model: ${page.scope}. Keys: 1 to 9 choose, ← and → step, H is a hint.`;
 $("#measured a").href = page.measured ?? "";

@@ -85,6 +85,7 @@ class ShownPosition(msgspec.Struct, frozen=True):
     far: dict[Goal, int | None]  # steps to each goal: 0 if won, -1 if unreachable, None if unknown
     searched: int  # positions that the search has seen
     searching: bool  # whether the search is still running
+    finishes_with: str  # if it was given up: options under which it finishes, or an empty string
 
 
 class Game:
@@ -98,6 +99,7 @@ class Game:
         self.referee = Referee(system, in_term)
         self.numbers = Interner(Scene(system.initial))
         self.search = Search(self.list_next, self.list_goals)
+        self.finishes_with: str | None = ""  # as in a `ShownPosition`; None until that is known
 
     def list_steps(self, number: int) -> Iterator[tuple[Move, int]]:
         """Yield each move from a position, with the number of the position after it."""
@@ -140,7 +142,8 @@ class Game:
             is_violated=scene.violation is not None,
             far=self.search.distances_from(number),
             searched=len(self.search.seen),
-            searching=not self.search.is_over,
+            searching=not self.search.is_over or self.finishes_with is None,
+            finishes_with=self.finishes_with or "",
         )
 
     def list_waiting(self, state: SystemState) -> list[ShownMessage]:

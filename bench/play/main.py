@@ -20,7 +20,8 @@ from bench.live.private_http_server import PageResponse, PageServer, RequestRefu
 from bench.play.game import Game, explain_messages
 from bench.play.goals import GOAL_LABELS, IN_TERM, Goal
 from bench.play.levels import LEVELS, Level
-from bench.play.search import MAX_SEARCHED
+from bench.play.search import MAX_SEARCHED, Search
+from bench.play.smaller_games import Setup
 from bench.trace.player import fill_template
 from bench.trial.format_names_and_units import algorithm_label
 from bench.trial.scenario import trial_seed
@@ -32,6 +33,18 @@ MAX_PAGE_BYTES = 2_000_000  # for a standalone page
 SYSTEMS_REPORT = "../systems/report.html"  # solved levels link to this report, if it exists
 
 
+def make_game(options: VerifyOptions, in_term: str = IN_TERM) -> Game:
+    """Make the game of one algorithm and size."""
+    if len(options.algorithms) != 1 or len(options.nodes) != 1:
+        raise BadInputError("play one algorithm with one number of nodes, such as: play bully -n 2")
+    (algorithm,) = options.algorithms
+    (n,) = options.nodes
+    with reading("--ids"):
+        seed = trial_seed(options.seed, n, 0)
+        ids = arrange_ids(options.ids, algorithm, n, seed)
+    return Game(make_system(options, algorithm, ids), in_term)
+
+
 class GamePage:
     """The page of one game, and its routes.
 
@@ -40,23 +53,19 @@ class GamePage:
     """
 
     def __init__(
-        self, options: VerifyOptions, heading: Mapping[str, Any], in_term: str = IN_TERM
+        self,
+        options: VerifyOptions,
+        heading: Mapping[str, Any],
+        in_term: str = IN_TERM,
+        smaller: Mapping[str, VerifyOptions] | None = None,
     ) -> None:
-        if len(options.algorithms) != 1 or len(options.nodes) != 1:
-            raise BadInputError(
-                "play one algorithm with one number of nodes, such as: play bully -n 2"
-            )
-        (algorithm,) = options.algorithms
-        (n,) = options.nodes
-        with reading("--ids"):
-            seed = trial_seed(options.seed, n, 0)
-            ids = arrange_ids(options.ids, algorithm, n, seed)
-        self.game = Game(make_system(options, algorithm, ids), in_term)
+        self.game = make_game(options, in_term)
+        self.smaller = smaller or {}
         self.steps = (options.schedule or "").split()
         with reading("--replay"):
             end = self.game.follow(self.steps)[-1]
         self.heading = {
-            "title": f"{algorithm_label(algorithm)}, {n} nodes",
+            "title": f"{algorithm_label(options.algorithms[0])}, {options.nodes[0]} nodes",
             "goals": GOAL_LABELS,
             # The goal of a counterexample is what it ends with
             "goal": next(iter(self.game.list_goals(end)), Goal.SPLIT_BRAIN),
@@ -118,26 +127,51 @@ class GamePage:
         """Start the search thread, unless it has been started."""
         with self.lock:
             if self.searcher is None:
-                self.searcher = Thread(target=self.search, daemon=True)
+                self.game.finishes_with = None
+                self.searcher = Thread(target=self.search_and_advise, daemon=True)
                 self.searcher.start()
 
     def search(self) -> None:
         """Search until the search is over or the page is stopped."""
-        while not self.game.search.is_over and not self.stopped.is_set():
+        self.finish(self.game.search)
+
+    def search_and_advise(self) -> None:
+        """Search, and if there are too many positions, find a smaller game that has few enough."""
+        advice = ""
+        try:
+            if not self.finish(self.game.search):
+                advice = self.find_smaller()
+        finally:
+            self.game.finishes_with = advice
+
+    def find_smaller(self) -> str:
+        """Return the flags of the first smaller game whose search finishes, or an empty string."""
+        for flags, options in self.smaller.items():
+            with suppress(BadInputError):  # as for -n 2 beside three --ids
+                with self.lock:
+                    game = make_game(options)
+                if self.finish(game.search):
+                    return flags
+        return ""
+
+    def finish(self, search: Search) -> bool:
+        """Advance a search until it is over or the page is stopped; return if it is complete."""
+        while not search.is_over and not self.stopped.is_set():
             with self.lock:
-                self.game.search.advance(SEARCH_BATCH)
+                search.advance(SEARCH_BATCH)
             time.sleep(0.001)  # otherwise this thread would starve requests of the lock
+        return search.is_complete
 
 
 class GameSite:
     """One game or all levels, served under /1/, /2/, and so on."""
 
-    def __init__(self, options: VerifyOptions | None) -> None:
+    def __init__(self, setup: Setup | None) -> None:
         self.pages: dict[int, GamePage] = {}
-        self.levels = () if options else LEVELS
+        self.levels = () if setup else LEVELS
         self.systems_report = ""  # the URL of a report on real systems, if there is one
-        if options:
-            self.pages[1] = GamePage(options, {})
+        if setup:
+            self.pages[1] = GamePage(setup.options, {"before": setup.note}, smaller=setup.smaller)
 
     def get_page(self, number: int) -> GamePage:
         """Return the page with this number, creating it on first use."""
@@ -175,12 +209,12 @@ def level_heading(level: Level, number: int) -> dict[str, Any]:
     }
 
 
-def show_game(options: VerifyOptions | None, out: str | None, port: int, browse: bool) -> None:
+def show_game(setup: Setup | None, out: str | None, port: int, browse: bool) -> None:
     """Write the pages to files, or serve them until an interrupt.
 
-    Without options for one game, the pages are the levels.
+    Without the setup of one game, the pages are the levels.
     """
-    site = GameSite(options)
+    site = GameSite(setup)
     if out:
         write_files(site, Path(out))
         return

@@ -6,16 +6,19 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
 from bench.live.private_http_server import PageServer
 from bench.play.levels import LEVEL_OPTIONS, LEVELS
 from bench.play.main import GameSite
+from bench.play.smaller_games import Setup
 from bench.verify.options import parse_verify_options
 from tests import ROOT
 from tests.browser.readable import find_small_targets, find_unreadable
 from tests.helpers.commands import bench
+from tests.helpers.in_process import succeed
 from tests.helpers.nightly import parametrize
 from tests.helpers.play import STALE_RAFT
 
@@ -49,7 +52,7 @@ def served(browser: Any) -> Iterator[Any]:
 def raft(browser: Any) -> Iterator[Any]:
     """Raft with a stale leader, on a phone. The search stands still, so the page keeps asking for its result."""
     options = parse_verify_options(LEVEL_OPTIONS | {"algorithms": "raft", "crashes": "1"})
-    site = GameSite(options)
+    site = GameSite(Setup(options))
     site.stop_searches()
     with PageServer(site.respond) as server:
         page = browser.new_page(viewport=SMALL_PHONE)
@@ -326,3 +329,22 @@ def test_the_command_serves_a_game_and_leaves_nothing(browser: Any) -> None:
     game.send_signal(signal.SIGINT)
     said = game.communicate(timeout=30)[0]
     assert (game.returncode, "Traceback" in said) == (0, False), said
+
+
+@pytest.mark.parametrize(
+    ("words", "status"),
+    [(["raft"], "Impossible: the model checker has explored all"), (["raft", "--epochs", "2"], "It finishes with --epochs 1.")],
+    ids=["defaults", "too large"],
+)  # fmt: skip
+def test_raft_has_an_answer_or_options_that_give_one(browser: Any, words: list[str], status: str) -> None:
+    with patch("bench.play.main.show_game") as show_game:
+        succeed("play", *words)
+    with PageServer(GameSite(show_game.call_args.args[0]).respond) as server:
+        page = browser.new_page(viewport=SMALL_PHONE)
+        page.set_default_timeout(120_000)
+        page.goto(f"{server.address}1/")
+        wait(page)
+        assert status in page.inner_text("#status")
+        assert page.get_by_text("This game has one term").is_visible() == (words == ["raft"])
+        page.screenshot(path=ROOT / "build" / "screenshots" / f"play-raft-{len(words)}.png")
+        page.close()

@@ -11,6 +11,7 @@ from bench.play.game import Game, ShownPosition
 from bench.play.goals import Goal
 from bench.play.levels import LEVEL_OPTIONS, LEVELS
 from bench.play.main import GamePage, GameSite, show_game
+from bench.play.smaller_games import Setup
 from bench.verify.explorer.search import explore
 from bench.verify.options import parse_verify_options
 from bench.verify.replay_walk_shrink import follow_schedule
@@ -158,5 +159,5 @@ def test_what_cannot_be_played_is_refused_and_writes_nothing(tmp_path: Path, mon
 
     monkeypatch.setattr("bench.play.search.MAX_SEARCHED", 100)
     with pytest.raises(BadInputError, match=r"--out: there are more than .* states; omit --out"):
-        show_game(parse_verify_options(LEVEL_OPTIONS | {"algorithms": "raft"}), str(page), 0, browse=False)
+        show_game(Setup(parse_verify_options(LEVEL_OPTIONS | {"algorithms": "raft"})), str(page), 0, browse=False)
     assert not page.exists()
