@@ -48,7 +48,7 @@ class Setup(NamedTuple):
 
 
 def read_setup(given: Mapping[str, Any], has_options: bool) -> Setup:
-    """Parse the options of `play`. A user who `has_options` gets the usual defaults for the rest."""
+    """Parse the options of `play`. `DEFAULTS` apply only if the user has set none."""
     note = ""
     if not has_options and (default := DEFAULTS.get(given["algorithms"])):
         given = {**given, **default.options}

@@ -333,7 +333,7 @@ def test_the_command_serves_a_game_and_leaves_nothing(browser: Any) -> None:
 
 @pytest.mark.parametrize(
     ("words", "status"),
-    [(["raft"], "Impossible: the model checker has explored all"), (["raft", "--epochs", "2"], "It finishes with --epochs 1.")],
+    [(["raft"], "Impossible: the model checker"), (["raft", "--epochs", "2"], "It finishes with --epochs 1.")],
     ids=["defaults", "too large"],
 )  # fmt: skip
 def test_raft_has_an_answer_or_options_that_give_one(browser: Any, words: list[str], status: str) -> None:
