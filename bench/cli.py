@@ -405,9 +405,6 @@ def play(
     it looks for options under which it finishes. ALGORITHM is a name from `list`, file.py:Class or
     ./program. Without ALGORITHM, you play a series of levels.
 
-    If you set no option of the game, bully and raft have one term, and randomized and sublinear no
-    crash, so that the search finishes.
-
     Example: election-bench play bully -n 2
     """
     from bench._support.text_files import expand_home
@@ -418,7 +415,7 @@ def play(
     typed = [name.replace("_", "-") for name in (*given, "on_time") if was_typed(name)]
     if algorithm:
         fixed = {"late_timers": not on_time, "hunt": None, "limit": None, "out": ""}
-        setup = read_setup(given | fixed | {"algorithms": expand_home(algorithm)}, bool(typed))
+        setup = read_setup(given | fixed | {"algorithms": expand_home(algorithm)})
     elif typed:
         reason = "the levels have fixed settings; name an algorithm, such as: play bully"
         raise BadInputError(f"--{typed[0]}: {reason}")

@@ -171,7 +171,7 @@ class GameSite:
         self.levels = () if setup else LEVELS
         self.systems_report = ""  # the URL of a report on real systems, if there is one
         if setup:
-            self.pages[1] = GamePage(setup.options, {"before": setup.note}, smaller=setup.smaller)
+            self.pages[1] = GamePage(setup.options, {}, smaller=setup.smaller)
 
     def get_page(self, number: int) -> GamePage:
         """Return the page with this number, creating it on first use."""

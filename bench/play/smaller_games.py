@@ -18,43 +18,17 @@ REDUCTIONS = (
 )
 
 
-class Default(NamedTuple):
-    """Options that replace the usual defaults, and what the page says about them."""
-
-    options: dict[str, str]
-    note: str
-
-
-ONE_TERM = Default(
-    {"epochs": "1"},
-    "This game has one term, so that the model checker can explore all states. "
-    "With --epochs 2, a second term can follow.",
-)
-NO_CRASH = Default(
-    {"crashes": "0"},
-    "This game has no crash, so that the model checker can explore all states. "
-    "With --crashes 1, a node can crash.",
-)
-# Of built-in algorithms whose search needs them to finish among three nodes
-DEFAULTS = {"bully": ONE_TERM, "raft": ONE_TERM, "randomized": NO_CRASH, "sublinear": NO_CRASH}
-
-
 class Setup(NamedTuple):
     """The game of one algorithm."""
 
     options: VerifyOptions
-    note: str = ""  # which default is not the usual one
     smaller: Mapping[str, VerifyOptions] = {}  # by the flags that lead to each
 
 
-def read_setup(given: Mapping[str, Any], has_options: bool) -> Setup:
-    """Parse the options of `play`. `DEFAULTS` apply only if the user has set none."""
-    note = ""
-    if not has_options and (default := DEFAULTS.get(given["algorithms"])):
-        given = {**given, **default.options}
-        note = default.note
+def read_setup(given: Mapping[str, Any]) -> Setup:
+    """Parse the options of `play`."""
     options = parse_verify_options(given)
-    return Setup(options, note, list_smaller(given, options))
+    return Setup(options, list_smaller(given, options))
 
 
 def list_smaller(given: Mapping[str, Any], options: VerifyOptions) -> dict[str, VerifyOptions]:

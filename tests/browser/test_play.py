@@ -342,8 +342,8 @@ def test_the_command_serves_a_game_and_leaves_nothing(browser: Any) -> None:
 
 @pytest.mark.parametrize(
     ("words", "status"),
-    [(["raft"], "Impossible: the model checker"), (["raft", "--epochs", "2"], "It finishes with --epochs 1.")],
-    ids=["defaults", "too large"],
+    [(["raft", "--epochs", "1"], "Impossible: the model checker"), (["raft"], "It finishes with --epochs 1.")],
+    ids=["one term", "too large"],
 )  # fmt: skip
 def test_raft_has_an_answer_or_options_that_give_one(browser: Any, words: list[str], status: str) -> None:
     with patch("bench.play.main.show_game") as show_game:
@@ -354,6 +354,5 @@ def test_raft_has_an_answer_or_options_that_give_one(browser: Any, words: list[s
         page.goto(f"{server.address}1/")
         wait(page)
         assert status in page.inner_text("#status")
-        assert page.get_by_text("This game has one term").is_visible() == (words == ["raft"])
         page.screenshot(path=ROOT / "build" / "screenshots" / f"play-raft-{len(words)}.png")
         page.close()
