@@ -18,7 +18,7 @@ from bench.trial.two_leaders import TwoLeaders
 WINDOW_NS = 60_000_000_000  # of the strip; older periods only count in sums
 # The names of periods, besides those of `TwoLeaders`
 LEADERLESS = "leaderless"
-NO_QUORUM = "no quorum"  # only stale leaders are left, which a row does not count as leaderless
+NO_QUORUM = "no quorum"  # leaders are left that cannot commit: downtime, but not leaderless
 ONE_LEADER = "one leader"
 OUTAGES = {LEADERLESS, NO_QUORUM}
 
@@ -40,7 +40,7 @@ def name_effect(period: Period) -> str:
     """Return the name of a period for its clients, to whom two stale leaders are an outage."""
     if not period.leaders:
         return LEADERLESS
-    if not list_current(period):
+    if period.lacks_quorum and period.two_leaders is not TwoLeaders.SPLIT_BRAIN:
         return NO_QUORUM
     return period.two_leaders or ONE_LEADER
 
@@ -144,8 +144,10 @@ class Leadership:
         if state == LEADERLESS:
             return Headline(state, lasted_ms, "Leaderless")
         stale = self.describe_stale(period)
-        if not list_current(period):
-            return Headline(state, lasted_ms, f"No leader has a quorum. {stale}")
+        if name_effect(period) == NO_QUORUM:
+            acting = [f"{it} still acts as leader." for it in list_current(period)]
+            text = " ".join(["No leader has a quorum.", *acting, stale])
+            return Headline(state, lasted_ms, text.strip())
         leaders = name_some([str(it) for it in list_current(period)])
         if state == TwoLeaders.SPLIT_BRAIN:
             return Headline(state, lasted_ms, f"Split brain: {leaders} lead")
@@ -183,7 +185,7 @@ class Leadership:
             said += self.describe_conflicts()
 
         leaders = list_current(period)
-        if len(leaders) != 1:
+        if len(leaders) != 1 or period.lacks_quorum:
             return " ".join(said)
         (leader,) = leaders
         if not any(seconds[name] for name in OUTAGES):

@@ -11,6 +11,7 @@ from bench.trace.playback_schema import Leadership, PlaybackStep, to_ms
 from bench.trial.events import FAULT_EVENTS, Event, Log
 from bench.trial.execution_record import EventKind
 from bench.trial.leader_periods import Period
+from bench.trial.two_leaders import TwoLeaders
 
 # Each of these has a step, also if it answers a heartbeat that has none
 LEADERSHIP_EVENTS = (EventKind.ELECT, EventKind.EPOCH, *FAULT_EVENTS)
@@ -29,11 +30,14 @@ def list_leaderships(
         by_time[event.effect_time].append((event, step))
 
     shown = [Leadership(0)]
+    last_state: tuple[object, ...] = (), (), None, False
     for period in list_shown_periods(log):
         before = shown[-1]
         name = name_overlap(log, period)
-        if (period.leaders, period.stale, name) == (before.leaders, before.stale, before.name):
+        state = period.leaders, period.stale, name, period.lacks_quorum
+        if state == last_state:
             continue
+        last_state = state
         # An instant may have many steps. The period begins once all nodes concerned have had theirs
         concerned = {*period.leaders} ^ {*before.leaders}
         together = by_time[period.begin]
@@ -45,7 +49,7 @@ def list_leaderships(
         # Real handlers may finish in another order than they began. An overlap still gets a step
         earliest = before.step + 1 if before.name and not name else before.step
         step = min(max(step, earliest), len(steps))
-        has_note = name or (period.stale and period.begin >= log.began)
+        has_note = name or ((period.stale or period.lacks_quorum) and period.begin >= log.began)
         text = _describe(period, ids, steps[:step]) if has_note else ""
         shown.append(Leadership(step, period.leaders, period.stale, name, text))
     return shown
@@ -61,11 +65,13 @@ def _find_first_step(
 
 
 def _describe(period: Period, ids: Sequence[Id], steps: Sequence[PlaybackStep]) -> str:
-    """Name the stale leaders of a period, or its split brain; `steps` are those up to its start."""
-    if not period.stale:
+    """Say what is wrong with the leaders of a period; `steps` are those up to its start."""
+    if period.two_leaders is TwoLeaders.SPLIT_BRAIN:
         return f"split brain: {_list_nodes(period.leaders)} lead"
-    named = _name_stale(period.stale, ids, steps)
-    return f"{named}; no leader has a quorum" if period.stale == period.leaders else named
+    notes = [_name_stale(period.stale, ids, steps)] if period.stale else []
+    if period.lacks_quorum:
+        notes.append("no leader has a quorum")
+    return "; ".join(notes)
 
 
 def _name_stale(leaders: Sequence[Id], ids: Sequence[Id], steps: Sequence[PlaybackStep]) -> str:

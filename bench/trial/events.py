@@ -9,7 +9,7 @@ Format history
     1  first version; `work` came later, and is 0 in older logs. So did `links`, which
        `_add_links` works out for them. Older logs count their violations, but lack `wrong_steps`.
        They also lack `late`, `disk`, `duration`, `set_by`, `by_majority`, `observed_until`,
-       `overlap_s`, `is_lease` and `guard`
+       `overlap_s`, `has_real_leases` and `guard`
 """
 
 import gzip
@@ -176,7 +176,8 @@ class Log(msgspec.Struct, kw_only=True):
     label: str | None = None  # that a user's algorithm or a named variant declares
     # Whether a node that elects 0 follows a leader that it cannot name; older logs do not say
     is_implicit: bool = False
-    is_lease: bool = False  # whether the algorithm declares that safety; older logs do not say
+    # Whether leaders held leases on real processes, which may wake late; older logs do not say
+    has_real_leases: bool = False
     # Of the algorithm's model. Older logs do not say, and their rows took all nodes for linked
     topology: Topology = "complete"
     is_deadlock: bool = False  # as of the row
@@ -401,7 +402,7 @@ def make_log(events: Iterable[Event], execution: Execution, row: Trial, scenario
         left_out=left_out + execution.log_lost,
         label=own_label(scenario.algorithm, scenario.parameters),
         is_implicit=scenario.node_class.model.election == "implicit",
-        is_lease=scenario.node_class.model.safety == "lease",
+        has_real_leases=scenario.node_class.model.safety == "lease" and row.wall_s is not None,
         topology=scenario.node_class.model.topology,
         is_deadlock=row.is_deadlock,
         by_majority=elects_by_majority(scenario),

@@ -8,7 +8,7 @@ from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby, pairwise
 from operator import attrgetter, itemgetter
-from typing import NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from msgspec.structs import replace
 
@@ -30,6 +30,7 @@ from bench.trial.two_leaders import TwoLeaders, name_two_leaders
 
 # From a time (ns) on, the leader that a quorum follows
 Service = tuple[int, LeadershipInterval | None]
+Change = TypeVar("Change", bound=tuple[Any, ...])
 
 
 class Period(NamedTuple):
@@ -41,6 +42,8 @@ class Period(NamedTuple):
     is_served: bool  # whether a quorum follows a leader; otherwise this is downtime
     # Those of the `leaders` that are only stale leaders. They stay so after their successor is gone
     stale: tuple[Id, ...] = ()
+    # Whether a quorum algorithm has leaders, but each is stale or cannot reach a quorum
+    lacks_quorum: bool = False
 
     @property
     def seconds(self) -> float:
@@ -130,22 +133,35 @@ class LeaderHistory:
         name = name_two_leaders(self.by_majority, is_violated, kept_quorum)
         can_be_stale = name is TwoLeaders.STALE_LEADER
         superseded = _find_superseded(self.monitor.intervals) if can_be_stale else {}
+        stranded = list(self.list_stranded())
 
-        def read_state(interval: tuple[int, int]) -> tuple[tuple[Id, ...], bool, tuple[Id, ...]]:
+        def read_state(interval: tuple[int, int]) -> Period:
             time, _ = interval
-            _, _, leaders = acting[bisect_right(acting, time, key=itemgetter(0)) - 1]
-            _, serving = services[bisect_right(services, time, key=itemgetter(0)) - 1]
+            _, _, leaders = _find_latest(acting, time)
+            _, serving = _find_latest(services, time)
+            _, without_quorum = _find_latest(stranded, time)
             if can_be_stale and serving in leaders:
                 stale = [it for it in leaders if it is not serving]
             else:
                 stale = [it for it in leaders if superseded.get(id(it), FOREVER) <= time]
-            return self.name_nodes(leaders), serving is not None, self.name_nodes(stale)
+            able = [it for it in leaders if it not in stale and it.position not in without_quorum]
+            roles = self.name_nodes(leaders), serving is not None, self.name_nodes(stale)
+            return Period(0, 0, *roles, lacks_quorum=bool(leaders) and not able)
 
         times = {end, *(time for time, _, _ in acting)}
-        times.update(time for time, _ in services if begin < time < end)
+        times.update(time for time, _ in (*services, *stranded) if begin < time < end)
         for state, group in groupby(pairwise(sorted(times)), read_state):
             intervals = list(group)
-            yield Period(intervals[0][0], intervals[-1][1], *state)
+            yield state._replace(begin=intervals[0][0], end=intervals[-1][1])
+
+    def list_stranded(self) -> Iterator[tuple[int, set[Position]]]:
+        """Yield after each fault which leaders of a quorum algorithm cannot reach a majority."""
+        yield -FOREVER, set()
+        leaders = {it.position for it in self.monitor.intervals if self.by_majority}
+        state = ClusterState(self.scenario, self.by_majority, self.monitor.model)
+        for fired in sorted(self.faults, key=attrgetter("time")):
+            state.apply_fault(fired)
+            yield fired.time, {it for it in leaders if not state.is_viable(it)}
 
     def list_services(self) -> Iterator[Service]:
         """Yield each change of the leader that a quorum follows."""
@@ -161,6 +177,11 @@ class LeaderHistory:
 
     def name_nodes(self, leaders: Iterable[LeadershipInterval]) -> tuple[Id, ...]:
         return tuple(self.scenario.ids[it.position] for it in leaders)
+
+
+def _find_latest(changes: Sequence[Change], time: int) -> Change:
+    """Return the last of some changes, which each begin with their time, until a time (ns)."""
+    return changes[bisect_right(changes, time, key=itemgetter(0)) - 1]
 
 
 def _find_superseded(intervals: Sequence[LeadershipInterval]) -> dict[int, int]:
@@ -199,8 +220,7 @@ def replay_until_end(log: Log) -> Monitor:
 
 
 def _replay(log: Log, by_majority: bool, until: int) -> LeaderHistory:
-    has_real_leases = log.is_lease and log.engine != "simulate"
-    history = LeaderHistory(log.scenario, _read_model(log), by_majority, has_real_leases)
+    history = LeaderHistory(log.scenario, _read_model(log), by_majority, log.has_real_leases)
     for event in sorted(log.events, key=_get_row_time):
         if _get_row_time(event) <= until:
             history.follow(event)

@@ -3,7 +3,7 @@
 A long trial has thousands of outages, so no lookup here scans the log.
 """
 
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import islice
@@ -129,6 +129,14 @@ class CausalOrder:
         """Return whom a node followed before an event, or else 0, and since which event."""
         change = find_before(self.views[node], index)
         return (0 if change is None else self.events[change].leader), change
+
+    def find_view_after(self, step: int) -> Id:
+        """Return whom a node followed at the end of a step, or else 0."""
+        node = self.events[step].node
+        steps = self.steps[node]
+        place = bisect_right(steps, step)
+        leader, _ = self.find_view(node, steps[place] if place < len(steps) else len(self.events))
+        return leader
 
     def find_subject(self, send: Event) -> Position | None:
         """Return the node that a detector's message reports as suspected, if it is a report."""

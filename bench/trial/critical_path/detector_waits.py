@@ -57,7 +57,7 @@ class DetectorWaits:
         event = self.events[index]
         peer = self.order.find_timed_out(index, suspect)
         link = peer, event.node
-        if not faults.is_absent(peer, index) and not faults.is_cut(link, index):
+        if not faults.is_silent(link, index):
             return self.explain_false_suspicion(index, peer)
         fault = faults.find_last(link, index, self.trail.begin)
         if self.is_repeated(index, peer, fault):  # to a node whose heartbeats are late

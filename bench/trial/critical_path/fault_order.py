@@ -66,6 +66,11 @@ class FaultOrder:
         fault = find_before(self.of_links, index)
         return fault is not None and peer in peers_of(node, self.cut_after[fault])
 
+    def is_silent(self, link: Link, index: int) -> bool:
+        """Return whether a fault keeps all messages from a link at an event."""
+        source, _ = link
+        return self.is_absent(source, index) or self.is_cut(link, index)
+
     def find_resume(self, node: Position, begin: int, end: int) -> int | None:
         """Return the last end of a node's pause within an interval (ns), if any."""
         faults = self.of_node[node]

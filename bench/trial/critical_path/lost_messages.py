@@ -83,8 +83,7 @@ class LostMessages:
             and self.order.is_periodic(send)
             and peer in (send.node, self.order.find_subject(send))
             and send.time + self.longest_hop < self.events[index].time
-            and not self.faults.is_absent(send.node, index)
-            and not self.faults.is_cut((send.node, node), index)
+            and not self.faults.is_silent((send.node, node), index)
         )
 
     def list_stalling(self, since: int, index: int) -> Lost:

@@ -68,18 +68,20 @@ class TimerRoles:
             return None
         steps = self.order.list_steps_before(timer)
         between = takewhile(lambda step: step > self.setters[timer], steps)
-        return next((step for step in between if self.is_unhandled_news(step, begin)), None)
+        followed = self.log.scenario.position_of(self.order.find_view_after(timer))
+        return next((it for it in between if self.is_unhandled_news(it, begin, followed)), None)
 
-    def is_unhandled_news(self, step: int, begin: int) -> bool:
+    def is_unhandled_news(self, step: int, begin: int, followed: Position | None) -> bool:
         receipt = self.events[step]
         send = self.order.find_send(receipt)
         if send is None or self.order.is_from_detector(send) or step in self.order.effective:
             return False
         if not self.order.is_periodic(send):
             return True
-        # Of the heartbeats from one node, only the first after a silence is news
+        # A heartbeat is news only if it ends a silence, and the poll then `followed` its sender
         before = self.order.find_heartbeat(receipt.peer, receipt.node, step)
-        return send.time > begin and (before is None or self.events[before].time <= begin)
+        is_first = send.time > begin and (before is None or self.events[before].time <= begin)
+        return is_first and receipt.peer == followed
 
     def find_wait(self, timer: int, after: int = -1) -> Wait:
         """Return the wait that a timer ends, without the timers up to the event `after`."""

@@ -67,5 +67,8 @@ class Trail:
         """Return from when (ns) a node waited for the heartbeat after the one that it `heard`."""
         step = self.events[heard]
         send = self.causes.order.find_send(step)
-        # One that was under way at the fault belongs to the detection
-        return self.begin if send is not None and send.time <= self.begin else step.time
+        if send is None or send.time > self.begin:
+            return step.time
+        # One that was under way at the fault that silenced its sender belongs to the detection
+        is_silenced = self.causes.faults.is_silent((send.node, send.peer), heard)
+        return self.begin if is_silenced else step.time

@@ -219,6 +219,12 @@ def test_the_wait_for_the_second_of_two_dead_leaders_is_detection_too():
     ]
 
 
+def test_a_late_heartbeat_of_a_live_leader_is_a_hop_and_not_detection():
+    _, log = play("bench/docs/programs/majority_lease.py", faults="delay:400ms,on=leader,for=2s")
+    hop, detection, *_ = find_critical_path(log).parts
+    assert (hop.name, detection.name, detection.seconds) == ("rest of Renew", "promise timer", 0.5)
+
+
 def test_a_timeout_in_ticks_is_detection_only_since_the_last_heartbeat():
     for _, log in play_all(MAIN_LOOP, faults="leader-crash", trials=5):
         detection, *_ = find_critical_path(log).parts
@@ -307,7 +313,10 @@ def test_only_the_first_heartbeat_after_a_silence_is_a_message_that_a_poll_waits
     _, log = play(MAIN_LOOP, faults="none:for=1s")
     order = CausalOrder(log)
     receipts = next(filter(None, order.heartbeats.values()))
-    assert [TimerRoles(log, order).is_unhandled_news(it, begin=0) for it in receipts[:3]] == [True, False, False]
+    roles = TimerRoles(log, order)
+    sender = log.events[receipts[0]].peer
+    assert [roles.is_unhandled_news(it, 0, sender) for it in receipts[:3]] == [True, False, False]
+    assert not roles.is_unhandled_news(receipts[0], 0, followed=None)  # the poll ignored it
 
 
 # -- losses --------------------------------------------------------------------------------------
@@ -329,6 +338,12 @@ def list_labels(algorithm, **options):
 )
 def test_a_wait_names_the_message_that_loss_or_a_cut_dropped(algorithm, fault, label):
     assert label in list_labels(algorithm, faults=fault, nodes=3 if algorithm == "raft" else 5, trials=20)
+
+
+def test_detection_names_the_lost_round_of_a_node_that_noticed_the_crash_first():
+    paths = [find_critical_path(log) for _, log in play_all("raft", faults="leader-crash+loss:0.3", trials=20)]
+    lost = {send.kind for it in paths for part in it.parts if part.kind is PartKind.DETECTION for send in part.lost}
+    assert "RequestVote" in lost
 
 
 def test_a_wait_of_two_timers_names_what_was_lost_before_the_first():

@@ -227,6 +227,17 @@ def test_leaders_stay_stale_when_the_last_successor_crashes(leaders: int, state:
     assert "No quorum for 3.00 s. Leaderless for 1.00 s." in view.fault_log[-1].then
 
 
+def test_a_leader_whose_followers_are_down_has_no_quorum() -> None:
+    scenario = plan_timeline("none", ids="ascending")
+    view_model = make_view_model(scenario)
+    view_model.follow(elect(scenario, 1, 0, 1, range(5)))
+    view_model.follow(event for node in (1, 2) for event in click(2 + node, node, EventKind.CRASH))
+    assert view_model.show(4 * 10**9).headline.state == "one leader"
+    view_model.follow(click(5, 3, EventKind.CRASH))
+    text = "No leader has a quorum. 1 still acts as leader."
+    assert view_model.show(7 * 10**9).headline == Headline("no quorum", pytest.approx(2000), text)
+
+
 def test_the_clock_has_a_whole_outage_across_clicks_and_beyond_the_strip() -> None:
     scenario = plan_timeline("none", ids="ascending")
     view_model = make_view_model(scenario)

@@ -26,6 +26,7 @@ from bench.trial.leader_periods import list_periods
 from bench.trial.measure_row import make_row
 from bench.verify.counterexample import make_counterexample_log
 from bench.verify.replay_walk_shrink import follow_schedule
+from tests.helpers.critical_paths import play
 from tests.helpers.fake_runs import read
 from tests.helpers.process_trials import LEASE
 from tests.helpers.state_spaces import make
@@ -92,6 +93,13 @@ def test_the_player_has_the_two_leaders_of_the_row(algorithm, fault, rep):
     if row.overlap_s:
         (name,) = names
         assert f"{name} for {format_ms(row.overlap_s)} ms." in playback.steps[-1].text.lower()
+
+
+def test_the_player_says_when_the_only_leader_has_no_quorum():
+    _, _, log = simulate("raft", "crash:f1/f2/f3,for=1s")
+    shown = make_playback(log).leaderships
+    assert [(len(it.leaders), it.stale) for it in shown if it.text == "no leader has a quorum"] == [(1, ())]
+    assert shown[-1].text == ""
 
 
 ISOLATED = "partition:leader-alone,for=1s"
@@ -166,8 +174,8 @@ def test_only_a_lease_on_real_processes_ends_when_its_timer_is_due(algorithm, en
         Event(120, 0, EventKind.TIMER, late=late),
         Event(120, 0, EventKind.EPOCH, term=2, work=5),
     )
-    _, _, simulated = simulate(algorithm, "none")
-    assert list_names(replace(log, engine=engine, is_lease=simulated.is_lease)) == names
+    _, played = play(algorithm, engine=engine, nodes=3, clock="virtual" if engine == "processes" else None)
+    assert list_names(replace(log, has_real_leases=played.has_real_leases)) == names
 
 
 def test_a_real_process_that_crashes_as_it_wins_is_no_second_leader():
