@@ -92,10 +92,8 @@ class TimerWaits:
         """Add the time in which a node's own timers noticed that another sent no heartbeat."""
         last = silence.timers[0]
         link = silence.peer, self.events[last].node
-        losses = self.causes.losses
-        lost = losses.list_missed(link, self.events[silence.since].time, last)
-        # Another node may have noticed the silence earlier, and lost its round
-        lost += losses.list_stalling(max(self.events[silence.since].time, self.trail.begin), last)
+        # Not the lost round of a node that noticed the silence earlier: it seldom would have won
+        lost = self.causes.losses.list_missed(link, self.events[silence.since].time, last)
         for name, alike in groupby(silence.timers, lambda it: name_timer(self.events[it])):
             ticks = list(alike)
             since = self.events[self.causes.timers.setters[ticks[-1]]].time

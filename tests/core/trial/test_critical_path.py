@@ -340,12 +340,6 @@ def test_a_wait_names_the_message_that_loss_or_a_cut_dropped(algorithm, fault, l
     assert label in list_labels(algorithm, faults=fault, nodes=3 if algorithm == "raft" else 5, trials=20)
 
 
-def test_detection_names_the_lost_round_of_a_node_that_noticed_the_crash_first():
-    paths = [find_critical_path(log) for _, log in play_all("raft", faults="leader-crash+loss:0.3", trials=20)]
-    lost = {send.kind for it in paths for part in it.parts if part.kind is PartKind.DETECTION for send in part.lost}
-    assert "RequestVote" in lost
-
-
 def test_a_wait_of_two_timers_names_what_was_lost_before_the_first():
     paths = [find_critical_path(log) for _, log in play_all("bully", faults="loss:0.3", trials=20)]
     waits = [part for path in paths for part in path.parts if part.name == "coordinator timer"]
