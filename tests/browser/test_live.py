@@ -359,7 +359,9 @@ def test_on_a_phone_the_log_has_room_and_the_page_is_not_too_wide(live: Callable
     page = shown.page
     page.set_viewport_size({"width": 375, "height": 667})
     page.emulate_media(reduced_motion="reduce")
-    shown.inject("isolate it", shown.wait_for_leader())
+    old = shown.wait_for_leader()
+    shown.inject("isolate it", old)
+    shown.wait(f"{AGREED} && view.leaders[0] !== {old}")  # whose headline is the longest
     shown.wait("width === 375 && flying.size === 0 && view.fault_log.length === 2")
     assert page.evaluate("document.documentElement.scrollWidth") == 375
     log = page.locator("ol").bounding_box()
