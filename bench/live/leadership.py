@@ -107,7 +107,7 @@ class Leadership:
         return self.periods[max(following - 1, 0)]
 
     def list_periods(self, begin: int, end: int) -> Iterator[Period]:
-        """Yield the periods between two times, cut off at both."""
+        """Yield the periods between two times, clipped to both."""
         for period in self.periods:
             if max(period.begin, begin) < min(period.end, end):
                 yield period._replace(begin=max(period.begin, begin), end=min(period.end, end))
