@@ -44,7 +44,7 @@ from bench.errors import BadInputError
 )
 @one_option("--junit", help="Also write JUnit XML to this file.")
 @one_option("--bench-json", metavar="FILE", help="Also write JSON for github-action-benchmark.")
-@one_option("--markdown", empty=True, help="Also append a table of changed cases to this file.")
+@one_option("--markdown", empty=True, help="Also append the verdict and its table to this file.")
 @json_option("Print the verdict and all cases as a JSON object.")
 @click.option("-q", "--quiet", is_flag=True, help="Print only algorithms that fail or changed.")
 @click.option("-v", "--verbose", is_flag=True, help="Print every case, and how counts grow with n.")
@@ -57,7 +57,8 @@ def regress(history: str | None = None, plot: str | None = None, **given: Any) -
     """Fail if an algorithm sends more messages than its baseline, budget or claims allow.
 
     A case is one kind of election at one size. The last line is PASS (exit code 0), FAIL (1), or
-    INCONCLUSIVE (3) if the machine stalled in every attempt at some case.
+    INCONCLUSIVE: if the baseline lacks an algorithm (2), or the machine stalled in every attempt at
+    some case (3).
 
     Example: election-bench regress -a mine.py --update
     """

@@ -77,6 +77,12 @@ class Baseline(msgspec.Struct):
         return list(dict.fromkeys(map(algorithm_label, self.entries)))
 
     @property
+    def counted(self) -> set[str]:
+        """Return the labels of the algorithms that have the count of at least one case."""
+        cases = [key for key, it in self.entries.items() if not isinstance(it, str | Identity)]
+        return set(map(algorithm_label, cases))
+
+    @property
     def totals_only(self) -> set[str]:
         """Return the algorithms that have only totals, as written by an earlier version."""
         samples = [case for case, entry in self.entries.items() if isinstance(entry, CountSample)]

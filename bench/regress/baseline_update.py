@@ -4,11 +4,9 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
-import click
 from msgspec.structs import replace
 
 from bench._support.plural import pluralize
-from bench._support.text_files import escape_controls
 from bench._support.verdict import Decision, Verdict
 from bench.regress.accepted_rise import format_accepted
 from bench.regress.baseline import (
@@ -21,8 +19,9 @@ from bench.regress.baseline import (
     list_dropped,
     write_baseline,
 )
-from bench.regress.baseline_identity import identify
+from bench.regress.baseline_identity import Matched, identify
 from bench.regress.case_result import CaseResult
+from bench.regress.conclusion import Conclusion
 from bench.regress.election_table import summarize_entries
 from bench.regress.failure_record import record_failures
 from bench.regress.judge import can_accept
@@ -36,20 +35,18 @@ from bench.trial.scenario import find_algorithm
 
 
 def update_baseline(
-    path: Path,
-    stored: Baseline,
-    labels: Mapping[str, str],
-    renewal: Renewal,
-    because: str | None,
-) -> Verdict:
-    """Write the measured counts to the baseline, and return the verdict.
+    path: Path, matched: Matched, renewal: Renewal, because: str | None
+) -> Conclusion:
+    """Write the measured counts to the baseline, and return the conclusion.
 
     Nothing is written while a case fails. `because` accepts those that may be accepted, and is
     stored with them.
     """
+    stored, labels = matched.baseline, matched.labels
     results, counts = renewal
     if refusal := explain_refusal([result for result in results if result.fails]):
-        return Verdict(Decision.FAIL, f"{path}: not rewritten, {refusal}")
+        verdict = Verdict(Decision.FAIL, f"{path}: not rewritten, {refusal}")
+        return Conclusion(verdict, [], results, path)
 
     entries = retained_entries(stored, labels) | counts
     for name, label in labels.items():
@@ -69,11 +66,11 @@ def update_baseline(
     if kept := sum(keeps_other_trials(it, counts.get(it.name)) for it in results):
         cases = f"{pluralize(kept, 'case')} whose new trials are not clearly better"
         notes.append(f"kept the stored trials of {cases}; to replace them, add --because 'REASON'")
-    for note in notes:
-        click.echo(escape_controls(note).replace("\n", " "))
     if is_new:
-        return Verdict(Decision.PASS, f"{path}: written, {pluralize(len(counts), 'case')}")
-    return Verdict(Decision.PASS, f"{path}: rewritten, {describe_update(stored, entries, counts)}")
+        reason = f"{path}: written, {pluralize(len(counts), 'case')}"
+    else:
+        reason = f"{path}: rewritten, {describe_update(stored, entries, counts)}"
+    return Conclusion(Verdict(Decision.PASS, reason), notes, results, path)
 
 
 def explain_refusal(failing: Sequence[CaseResult]) -> str | None:

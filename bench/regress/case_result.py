@@ -6,6 +6,7 @@ import msgspec
 
 from bench.regress.exact_cases import Increase
 from bench.regress.measurements import ExactMeasurement, Measurement, SampledMeasurement
+from bench.regress.sampled.case_group import CaseGroup
 from bench.regress.sampled.samples import CountSample, Measure
 from bench.regress.sampled_checks import Comparison
 
@@ -30,7 +31,7 @@ class Count(msgspec.Struct, frozen=True):
     """The messages of a case as the outputs show them; of a sampled case, the means."""
 
     now: float | None = None
-    before: float | None = None  # in the baseline
+    before: float | None = None  # in the baseline; None if that cannot be compared with `now`
     sample: CountSample | None = None  # of which `now` is the mean
     is_stopped: bool = False  # by a limit or an exception, so that `now` is incomplete
     remark: str | None = None  # why a difference decides nothing
@@ -50,9 +51,9 @@ class Move(msgspec.Struct, frozen=True):
 
     reasons: list[str] = []
     is_rise: bool = False
-    measure: Measure = Measure.MESSAGES  # that has risen
+    measure: Measure = Measure.MESSAGES  # that has moved
     increase: Increase | None = None  # the message type at the root of the rise
-    together: str | None = None  # how a group of cases has moved with it
+    together: CaseGroup | None = None  # the cases that have moved with it
 
 
 class CaseResult(msgspec.Struct, frozen=True):

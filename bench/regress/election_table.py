@@ -1,13 +1,9 @@
-"""Tabulate each algorithm's main elections, before and now: their messages, or what got worse."""
+"""Make the rows of an algorithm's main elections, before and now: messages, or what has moved."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from rich.table import Column, Table
-
 from bench._support.formula_finder import MIN_REGULAR_NODES, Spread, find_class, find_formula
-from bench._support.text_files import escape_controls
-from bench._support.text_tables import make_table
 from bench.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.baseline import TABLE_MARK, Entry, algorithm_label, count_entry
 from bench.regress.case_result import CaseResult
@@ -17,7 +13,7 @@ from bench.regress.judge import judge_case
 from bench.regress.measurements import ExactMeasurement, Measurement, Trials
 from bench.regress.sampled.cases import SAMPLED_DELTA, parse_case_name
 from bench.regress.sampled.grid import SERIES_SIZES
-from bench.regress.sampled.mean_comparison import format_apart, format_fraction
+from bench.regress.sampled.mean_comparison import format_apart, format_fraction, format_percent
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import (
     HEARTBEAT_MEASURES,
@@ -44,55 +40,15 @@ Counts = dict[int, float]  # messages, by the number of nodes
 
 
 class Row(NamedTuple):
-    """One kind of election, at the largest usual size."""
+    """A case at one size, as text. A figure that is missing, or cannot be compared, is empty."""
 
-    algorithm: str
     election: str
     case: CaseResult  # whose counts are shown
     measure: Measure
     before: str
     now: str
-    formula_before: str = ""
-    formula_now: str = ""
-
-    @property
-    def nodes(self) -> str:
-        return str(self.case.n)
-
-
-def tabulate_elections(results: Sequence[CaseResult], algorithms: Iterable[str]) -> Table | None:
-    """Return the table of these algorithms, without the columns that would say nothing."""
-    rows = list[Row]()
-    for name in algorithms:
-        own = list(list_rows(name, results))
-        if not any(row.case.move.is_rise for row in own):
-            own += list_worst_rise(name, results)  # or the table would hide why the gate fails
-        rows += own
-    if not rows:
-        return None
-    columns = choose_columns(rows)
-    cells = [[getattr(row, field) or "—" for field in columns] for row in rows]
-    return make_table(list(columns.values()), cells)
-
-
-def choose_columns(rows: Sequence[Row]) -> dict[str, Column]:
-    """Return the columns that say something about these rows, by their field of `Row`."""
-    has_baseline = any(row.before for row in rows)
-    changed = [row for row in rows if row.before not in ("", row.now)]
-    has_new_formula = any(row.formula_before != row.formula_now for row in changed)
-    columns = {"algorithm": Column("algorithm")} if len({it.algorithm for it in rows}) > 1 else {}
-    columns |= {"election": Column("election"), "nodes": Column("nodes", justify="right")}
-    has_only_messages = all(row.measure == Measure.MESSAGES for row in rows)
-    if not has_only_messages:
-        columns["measure"] = Column("measure")
-    if has_baseline:
-        heading = "messages before" if has_only_messages else "before"
-        columns["before"] = Column(heading, justify="right")
-    columns["now"] = Column("now" if has_baseline else "messages", justify="right")
-    if has_new_formula:
-        columns["formula_before"] = Column("fitted formula before")
-    columns["formula_now"] = Column("now" if has_new_formula else "fitted formula")
-    return columns
+    change: str = ""  # in percent
+    formula: str = ""  # fitted to all sizes
 
 
 def summarize_entries(algorithm: str, label: str, entries: Mapping[str, Entry]) -> dict[str, str]:
@@ -121,7 +77,7 @@ def format_line(row: Row) -> str:
         )
         if sample.failed:
             parts.append(f"{format_fraction(sample.failed)} failed")
-    return ", ".join([*parts, f"{row.nodes} nodes"])
+    return ", ".join([*parts, f"{row.case.n} nodes"])
 
 
 def list_rows(algorithm: str, results: Sequence[CaseResult]) -> Iterator[Row]:
@@ -148,10 +104,11 @@ def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row 
         for series, count in zip((before, now), count_both(case), strict=True):
             if count is not None:
                 series[case.n] = max(count, series.get(case.n, 0))
-    usual = [it for it in cases if it.n in now and MIN_REGULAR_NODES <= it.n <= max(SERIES_SIZES)]
+    counted = [it for it in cases if it.n in now or it.not_compared]
+    usual = [it for it in counted if MIN_REGULAR_NODES <= it.n <= max(SERIES_SIZES)]
     if not usual:
         return None
-    shown = max(usual, key=lambda case: (case.n, count_both(case)[1] or 0))
+    shown = max(usual, key=lambda case: (case.n, max(it or 0 for it in count_both(case))))
     node_class = find_algorithm(algorithm)
     is_mean = shown.count.sample is not None
     # A class would mislead for a few maxima, for a small grid, whose links grow faster than n, and
@@ -161,37 +118,43 @@ def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row 
     if row.measure != Measure.MESSAGES:
         return row
     sampled = cases if has_class else []
-    formula_before = fit(before, {it.n: it.sample_before for it in sampled})
-    formula_now = fit(now, {it.n: it.count.sample for it in sampled})
+    formula = fit(now, {it.n: it.count.sample for it in sampled})
     # The count of a stopped election is only a lower bound
-    if any(case.count.is_stopped for case in cases):
-        formula_now = ""
-    return row._replace(formula_before=formula_before, formula_now=formula_now)
+    if any(case.count.is_stopped or case.count.now is None for case in cases):
+        formula = ""
+    # Chance alone can move a mean to the next class
+    if formula and any(case.move.reasons for case in cases):
+        earlier = fit(before, {it.n: it.sample_before for it in sampled})
+        if earlier not in ("", formula):
+            formula = f"{earlier} -> {formula}"
+    return row._replace(formula=formula)
 
 
 def make_case_row(case: CaseResult, election: str) -> Row:
-    """Return the row of one case, with the measure that has got worse, or else its messages."""
+    """Return the row of one case, with the measure that has moved, or else its messages."""
+    measure = case.move.measure
     only_heartbeats = sends_only_heartbeats(find_algorithm(case.algorithm))
-    before, now = format_both(case)
-    if case.count.sample and (only_heartbeats or case.move.measure in HEARTBEAT_MEASURES):
+    if case.count.sample and (only_heartbeats or measure in HEARTBEAT_MEASURES):
         election += f", {name_window(case.count.sample)}"
-    if case.count.is_stopped:
-        now = f"stopped at {now}"
-    if case.count.remark and case.move.measure == Measure.MESSAGES and before not in ("", now):
-        now += f" ({case.count.remark})"
-    return Row(escape_controls(case.algorithm), election, case, case.move.measure, before, now)
-
-
-def format_both(case: CaseResult) -> tuple[str, str]:
-    """Format the measure of a case in the baseline and now; an empty string where it has none."""
-    if case.move.measure == Measure.MESSAGES:
+    if measure == Measure.MESSAGES:
         before, now = count_both(case)
     else:
         before = read_measure(case, case.sample_before)
         now = read_measure(case, case.count.sample)
+    row = Row(election, case, measure, *format_both(measure, before, now))
+    if case.count.is_stopped:
+        return row._replace(now=f"stopped at {row.now}")
+    if before and now is not None and measure != Measure.FAILED:
+        is_changed = row.before != row.now and NO_LEADER not in (before, now)
+        return row._replace(change=format_percent(now / before) if is_changed else "")
+    return row
+
+
+def format_both(measure: Measure, before: float | None, now: float | None) -> tuple[str, str]:
+    """Format a measure in the baseline and now; an empty string where there is none."""
     if before is None or now is None:
         return format_mean(before), format_mean(now)
-    if case.move.measure == Measure.FAILED:
+    if measure == Measure.FAILED:
         return format_apart(before, now, format_fraction, decimals=0)
     return format_apart(before, now, format_mean, decimals=1)
 
@@ -211,22 +174,12 @@ def read_measure(case: CaseResult, sample: CountSample | None) -> float | None:
     return part.counts.get(PAYLOAD, Mean()).mean
 
 
-def list_worst_rise(algorithm: str, results: Sequence[CaseResult]) -> list[Row]:
-    """Return a row for the case that has got worse by the most messages, if any has."""
-    worse = [it for it in results if it.algorithm == algorithm and it.move.is_rise]
-    own = [it for it in worse if it.has_declared_parameters]
-    counted = [(it, *count_both(it)) for it in own or worse]
-    if not counted:
-        return []
-    result, _, _ = max(counted, key=lambda it: (it[2] or 0) - (it[1] or 0))
-    return [make_case_row(result, escape_controls(name_without_size(result).strip()))]
-
-
 def count_both(result: CaseResult) -> tuple[float | None, float | None]:
     """Return the messages of a case in the baseline, and now."""
     if result.count.sample is not None:
         now = count_election(result, result.count.sample)
-        before = count_election(result, result.sample_before)
+        is_comparable = result.count.before is not None
+        before = count_election(result, result.sample_before) if is_comparable else None
         return before, result.count.now if result.count.is_stopped else now
     periods = COUNTED_PERIODS if f"{HEARTBEATS_CASE} n=" in result.name else 1
     before, now = (

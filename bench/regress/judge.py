@@ -27,7 +27,8 @@ from bench.regress.sampled.traffic import count_shown
 from bench.regress.sampled_checks import Comparison
 
 NEVER_ELECTS = "no election succeeds"
-NOISE = "within noise"
+CHANCE = "within chance"
+NOT_REPEATED = "the worst election depends on random draws, and the stored one does not repeat"
 SLOWER_ELSEWHERE = "but another case is slower"
 
 
@@ -90,8 +91,10 @@ def accept_failures(results: Sequence[CaseResult], because: str | None) -> list[
 
 
 def _describe_stop(count: Count) -> list[str]:
-    remark = f" ({count.remark})" if count.remark else ""
-    return [f"stopped after {count.now:,} messages{remark}, {count.before:,.15g} in the baseline"]
+    reason = f"stopped after {count.now:,} messages"
+    if count.before is None:
+        return [f"{reason}, {count.remark}"]
+    return [f"{reason}, {count.before:,.15g} in the baseline"]
 
 
 # -- exact and worst cases -----------------------------------------------------------------------
@@ -129,6 +132,10 @@ def _compare_exact(measured: ExactMeasurement) -> CaseResult:
 
 
 def _compare_worst(measured: WorstMeasurement, is_slower: bool) -> CaseResult:
+    # The baseline has the maximum of a search, and today's count would be that of a few draws
+    if measured.differs_by_chance and not measured.is_searched:
+        count = Count(before=measured.before)
+        return CaseResult(measured, Status.NOT_COMPARED, count, not_compared=NOT_REPEATED)
     count = Count(measured.worst.messages, measured.before, is_stopped=measured.is_stopped)
     remark = _excuse_worst(measured)
     rise = 0 if remark else _compute_rise(count)
@@ -156,7 +163,7 @@ def _excuse_worst(measured: WorstMeasurement) -> str | None:
     # The old code may have had that election, too
     if measured.worst.messages > max(before, repeated) and not has_grown:
         return "found by a new search"
-    return NOISE if measured.differs_by_chance else None
+    return CHANCE if measured.differs_by_chance else None
 
 
 def _compute_rise(count: Count) -> float:
@@ -253,22 +260,26 @@ def _describe_stopped(
         # `--update` has run it without that limit, so its real count is known
         count = Count(count_shown(algorithm, renewed.sample), before, renewed.sample)
         reasons = [f"stopped after {messages:,} messages"]
-    else:
-        remark = "with heartbeats" if list_periodic_kinds(algorithm) else None
-        count = Count(messages, before, compared.now, is_stopped=True, remark=remark)
+    elif list_periodic_kinds(algorithm):
+        # The baseline's count has no heartbeats
+        count = Count(messages, None, compared.now, is_stopped=True, remark="with heartbeats")
         reasons = _describe_stop(count)
-    return count, Move(reasons, is_rise=True, together=compared.describe_group())
+    else:
+        count = Count(messages, before, compared.now, is_stopped=True)
+        reasons = _describe_stop(count)
+    return count, Move(reasons, is_rise=True, together=compared.find_group())
 
 
 def _make_count(compared: Comparison, remark: str | None) -> Count:
     algorithm = compared.case.algorithm
     now = count_shown(algorithm, compared.now)
-    return Count(now, count_shown(algorithm, compared.before), compared.now, remark=remark)
+    before = None if compared.case.not_compared else count_shown(algorithm, compared.before)
+    return Count(now, before, compared.now, remark=remark)
 
 
 def _describe_move(compared: Comparison, is_slower: bool) -> Move:
     """Describe what has risen, or else what has fallen, if that is an improvement."""
-    together = compared.describe_group()
+    together = compared.find_group()
     if rises := compared.select(Direction.RISE):
         measure = next(iter(rises))  # the first explains the others
         return Move(
@@ -280,7 +291,8 @@ def _describe_move(compared: Comparison, is_slower: bool) -> Move:
         )
     if compared.setback or is_slower:
         return Move()
-    return Move(compared.describe(Direction.FALL), together=together)
+    measure = next(iter(compared.select(Direction.FALL)), Measure.MESSAGES)
+    return Move(compared.describe(Direction.FALL), measure=measure, together=together)
 
 
 def _explain_difference(
@@ -295,7 +307,7 @@ def _explain_difference(
     if compared.case.not_compared:
         return f"not compared: {compared.case.not_compared}"
     if shown not in compared.select(Direction.FALL):
-        return "counts as unchanged" if measured.counts_heartbeats else NOISE
+        return "no clear rise in rate" if measured.counts_heartbeats else CHANCE
     if compared.setback:
         return f"but {compared.setback}"
     return SLOWER_ELSEWHERE if is_slower and not rises else None

@@ -5,16 +5,14 @@ with the baseline: seed by seed (`sampled`), and in the worst case.
 """
 
 import os
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from functools import partial
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple, TextIO
 
 import click
 
 from algorithms import ALGORITHMS
-from bench._support.text_files import check_reachable, check_writable, escape_controls
-from bench._support.verdict import Verdict
+from bench._support.text_files import check_reachable, check_writable
 from bench._support.verdict_output import conclude, note_missing_parity
 from bench.errors import BadInputError
 from bench.oracle.theorem_check import sends_only_heartbeats
@@ -26,30 +24,20 @@ from bench.regress.baseline import (
 )
 from bench.regress.baseline_identity import Matched, match_algorithms
 from bench.regress.baseline_update import can_update, update_baseline
+from bench.regress.case_lines import describe_case
 from bench.regress.case_result import CaseResult
-from bench.regress.complexity_limits import Budget, list_unchecked_classes, parse_budget
-from bench.regress.gate import find_missing_cases, run_gate
-from bench.regress.judge import accept_failures
-from bench.regress.output import (
-    FAILING,
+from bench.regress.ci_files import (
     case_as_json,
-    describe_case,
-    first_by_algorithm,
-    format_record_command,
-    format_reservations,
-    format_totals,
-    format_update_request,
-    judge_cases,
-    print_baseline_gaps,
-    print_deferred,
-    print_known_failures,
-    print_source_changes,
-    print_way_to_accept,
-    show_outcome,
+    list_warnings,
     write_gate_junit,
     write_gate_summary,
     write_smaller_is_better,
 )
+from bench.regress.complexity_limits import Budget, list_unchecked_classes, parse_budget
+from bench.regress.conclusion import Conclusion, conclude_comparison, warn_of_setbacks
+from bench.regress.gate import find_missing_cases, run_gate
+from bench.regress.judge import accept_failures
+from bench.regress.output import print_conclusion, print_next_steps
 from bench.regress.renewal import Renewal, renew_entries
 from bench.regress.show_side_by_side import format_side_by_side
 from bench.regress.stored_cases import read_cases
@@ -58,7 +46,7 @@ from bench.runs.engine_registry import load_algorithms
 from bench.runs.parse_options import read_algorithms
 from bench.trial.scenario import find_algorithm
 
-Writer = Callable[[Path, Sequence[CaseResult]], None]
+Writer = Callable[[Path, Conclusion], None]
 
 
 class Options(NamedTuple):
@@ -98,22 +86,28 @@ def run_and_judge(  # noqa: PLR0913
     # Validate all options before the work begins
     names = read_names(algorithms)
     budget = None if max_messages is None else parse_budget(max_messages)
-    files = choose_files(junit, bench_json, markdown, path)
+    files = choose_files(junit, bench_json, markdown)
     check_baseline_path(path, bool(baseline), update)
     options = Options(names, path, budget, update, because, exit_first)
     check_combination(options)
     stored = read_stored(path)
-    matched = match_baseline(stored, options, must_fit=bool(baseline) or in_ci())
+    matched = match_algorithms(stored, path, names, update)
+    matched.baseline.check_no_conflict(path, matched.labels, update)
 
     renewal = judge_algorithms(options, matched)
-    results = renewal.results
-    # Before any output, because its reader may be gone
-    write_gate_files(files, results)
-    show_outcome(results, () if quiet else names, verbose)
-    print_notes(matched.notes, names, budget)
     is_renamed = matched.baseline.entries != stored.entries
-    verdict = finish_gate(options, matched, renewal, is_renamed)
-    return conclude(verdict, as_json, cases=[*map(case_as_json, results)])
+    conclusion = finish_gate(options, matched, renewal, is_renamed)
+    # Before any output, because its reader may be gone
+    for write, file in files:
+        write(file, conclusion)
+    print_conclusion(conclusion, () if quiet else names, verbose)
+    if not update:
+        print_next_steps(path, conclusion.results)
+    cases = [*map(case_as_json, conclusion.results)]
+    code = conclude(conclusion.verdict, as_json, warnings=list_warnings(conclusion), cases=cases)
+    if conclusion.refusal:
+        raise BadInputError(f"--baseline: {conclusion.refusal}")
+    return code
 
 
 # -- options -------------------------------------------------------------------------------------
@@ -141,18 +135,14 @@ def check_combination(options: Options) -> None:
 
 
 def choose_files(
-    junit: str | None,
-    bench_json: str | None,
-    markdown: str | None,
-    baseline: Path = BASELINE,
+    junit: str | None, bench_json: str | None, markdown: str | None
 ) -> list[tuple[Writer, Path]]:
     """Return each requested output file with its writer, after checking it is writable."""
-    write_summary = partial(write_gate_summary, baseline=baseline)
     files = list[tuple[Writer, Path]]()
     for option, name, write in (
         ("junit", junit, write_gate_junit),
         ("bench-json", bench_json, write_smaller_is_better),
-        ("markdown", markdown, write_summary),
+        ("markdown", markdown, write_gate_summary),
     ):
         # Outside a CI job, "$GITHUB_STEP_SUMMARY" is empty
         if name:
@@ -161,31 +151,16 @@ def choose_files(
     return files
 
 
-def write_gate_files(files: Sequence[tuple[Writer, Path]], results: Sequence[CaseResult]) -> None:
-    for write, path in files:
-        write(path, results)
-
-
 def check_baseline_path(path: Path, is_given: bool, update: bool) -> None:
-    """Reject a baseline path that cannot be written, or whose directory is missing."""
+    """Reject a baseline that cannot be written, or that is missing though named or in CI."""
     check_reachable("baseline", path)
     is_lost = is_given and not path.absolute().parent.is_dir()
-    if not update and not is_lost:
-        return
-    # An update creates the default directory if it is missing, but no other
-    if not is_given and not path.parent.exists():
-        path = path.parent
-    check_writable("baseline", path)
-
-
-def match_baseline(stored: Baseline, options: Options, must_fit: bool) -> Matched:
-    """Find the entries of each algorithm in the baseline; `must_fit` demands them."""
-    path = options.path
-    matched = match_algorithms(stored, path, options.names, options.update)
-    matched.baseline.check_no_conflict(path, matched.labels, options.update)
-    if not options.update:
-        check_baseline(path, matched.baseline, matched.labels, must_fit)
-    return matched
+    if update or is_lost:
+        # An update creates the default directory if it is missing, but no other
+        is_created = not is_given and not path.parent.exists()
+        check_writable("baseline", path.parent if is_created else path)
+    elif not path.exists() and (is_given or in_ci()):
+        raise BadInputError(f"--baseline: there is no file {str(path)!r}; --update writes one")
 
 
 def read_stored(path: Path) -> Baseline:
@@ -198,24 +173,6 @@ def read_stored(path: Path) -> Baseline:
 def in_ci() -> bool:
     """Return whether this runs in CI, where nobody reads warnings."""
     return os.environ.get("CI", "").lower() not in ("", "0", "false")
-
-
-def check_baseline(path: Path, stored: Baseline, labels: Mapping[str, str], must_fit: bool) -> None:
-    """Require a baseline with all algorithms, if the user named it or this is CI."""
-    if not must_fit:
-        return
-    if not path.exists():
-        raise BadInputError(f"--baseline: there is no file {str(path)!r}; --update writes one")
-    if unrecorded := list_unrecorded(stored, labels):
-        lacks = f"{str(path)!r} has no case of {unrecorded[0]!r}"
-        command = format_record_command(unrecorded, path)
-        raise BadInputError(f"--baseline: {lacks}; record its counts with: {command}")
-
-
-def list_unrecorded(stored: Baseline, labels: Mapping[str, str]) -> list[str]:
-    """List the algorithms that have no entry in the baseline."""
-    known = set(stored.labels)
-    return [name for name, label in labels.items() if label not in known]
 
 
 # -- running and judging -------------------------------------------------------------------------
@@ -236,16 +193,24 @@ def judge_algorithms(options: Options, matched: Matched) -> Renewal:
     return Renewal(accept_failures(results, options.because), entries)
 
 
-def finish_gate(options: Options, matched: Matched, renewal: Renewal, is_renamed: bool) -> Verdict:
-    """Rewrite the baseline or print how the results compare with it, and return the verdict."""
-    stored, labels = matched.baseline, matched.labels
+def finish_gate(
+    options: Options, matched: Matched, renewal: Renewal, is_renamed: bool
+) -> Conclusion:
+    """Rewrite the baseline or compare the results with it, and return the conclusion."""
     if options.update:
-        verdict = update_baseline(options.path, stored, labels, renewal, options.because)
+        conclusion = update_baseline(options.path, matched, renewal, options.because)
     else:
-        verdict = print_summary(options.path, stored, labels, renewal.results, is_renamed)
+        conclusion = conclude_comparison(options.path, matched, renewal.results, is_renamed)
+    warnings = [
+        *warn_of_setbacks(renewal.results),
+        *matched.notes,
+        *warn_of_unchecked(options.names, options.budget),
+        *conclusion.warnings,
+    ]
+    verdict = conclusion.verdict
     if any(name in ALGORITHMS for name in options.names):
-        return note_missing_parity(verdict)
-    return verdict
+        verdict = note_missing_parity(verdict)
+    return conclusion._replace(verdict=verdict, warnings=warnings)
 
 
 def print_first_failures(running: Iterable[CaseResult]) -> Iterator[CaseResult]:
@@ -268,41 +233,13 @@ def collect_results(running: Iterable[CaseResult], exit_first: bool) -> list[Cas
     return results
 
 
-def print_notes(notes: Sequence[str], names: Sequence[str], budget: Budget | None) -> None:
-    """Print which entries an algorithm was compared with, and the limits that were not checked."""
-    for note in notes:
-        click.echo(escape_controls(note))
+def warn_of_unchecked(names: Sequence[str], budget: Budget | None) -> Iterator[str]:
+    """Name the limits that the gate could not check."""
     for name in names:
         if budget is not None and sends_only_heartbeats(find_algorithm(name)):
-            click.echo(f"not checked: the budget of {name}, which sends nothing but heartbeats")
+            yield f"not checked: the budget of {name}, which sends nothing but heartbeats"
         for text in list_unchecked_classes(name):
-            click.echo(f"not checked: {text} of {name}, which is not a formula in n, m and D")
-
-
-def print_summary(
-    path: Path,
-    stored: Baseline,
-    labels: Mapping[str, str],
-    results: Sequence[CaseResult],
-    is_renamed: bool = False,
-) -> Verdict:
-    """Print how the results compare with the baseline, and return the verdict."""
-    totals = format_totals(results) + format_reservations(results)
-    totals += format_update_request(results, is_renamed)
-    print_deferred(path, results)
-    print_known_failures(stored, labels, results)
-    if path.exists():
-        print_baseline_gaps(path, stored, labels, results)
-        if unrecorded := list_unrecorded(stored, labels):
-            command = format_record_command(unrecorded, path)
-            lacks = f"the baseline lacks {', '.join(unrecorded)}"
-            totals += f"; {lacks}, so record its counts with: {command}"
-    else:
-        totals += f"; there is no baseline {path} to compare with, and --update writes one"
-    for result in first_by_algorithm(results, *FAILING):
-        print_source_changes(result.algorithm, path, result)
-    print_way_to_accept(path, results)
-    return Verdict(judge_cases(results), totals)
+            yield f"not checked: {text} of {name}, which is not a formula in n, m and D"
 
 
 # -- one election, before and now ----------------------------------------------------------------

@@ -62,6 +62,7 @@ class WorstMeasurement(NamedCase, frozen=True, kw_only=True):
     # The most messages of the stored election and the fixed patterns, without a new search
     repeated: int | None = None
     differs_by_chance: bool = False  # whether the schedule may explain `repeated` - `before`
+    is_searched: bool = False  # whether `worst` is that of a new search
     wrong: list[str] = []  # how it fails to elect a leader, or exceeds the declared bound
     rerun: str | None = None
     is_stopped: bool = False

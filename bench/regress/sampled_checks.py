@@ -8,6 +8,7 @@ from typing import Self
 import msgspec
 from msgspec.structs import replace
 
+from bench.regress.sampled.case_group import CaseGroup, sum_up
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.mean_comparison import MeanChange
 from bench.regress.sampled.paired_comparison import (
@@ -37,7 +38,7 @@ class Comparison(msgspec.Struct, frozen=True):
     now: CountSample
     pairs: Mapping[Measure, Pairs]
     changes: Mapping[Measure, list[MeanChange]]
-    together: Mapping[tuple[Measure, Direction], str] = {}  # how a group of cases has moved with it
+    together: Mapping[tuple[Measure, Direction], CaseGroup] = {}  # the cases that moved with it
 
     @property
     def setback(self) -> str | None:
@@ -77,8 +78,8 @@ class Comparison(msgspec.Struct, frozen=True):
     def describe(self, direction: Direction) -> list[str]:
         return [str(change) for own in self.select(direction).values() for change in own]
 
-    def describe_group(self) -> str | None:
-        """Say how a group of cases has risen with this one, or else fallen."""
+    def find_group(self) -> CaseGroup | None:
+        """Return the group of cases that has risen with this one, or else fallen."""
         direction = Direction.RISE if self.select(Direction.RISE) else Direction.FALL
         moves = ((measure, direction) for measure in self.select(direction))
         return next((self.together[move] for move in moves if move in self.together), None)
@@ -137,7 +138,7 @@ def compare_group(group: Sequence[Comparison], measure: Measure) -> Comparisons:
         if len(cases) < 2 or not has_moved(cases, direction):
             continue
         named = set(select_moved(cases, direction))
-        move = {(measure, direction): describe_sum(cases)}
+        move = {(measure, direction): sum_up({it.case: it.pairs[measure] for it in group})}
         for place, member in enumerate(group):
             compared = moved.get(member.case, member)
             if place in named:
@@ -166,11 +167,3 @@ def have_shifted(comparisons: Collection[Comparison]) -> bool:
         if moves_both_ways([it.pairs[measure] for it in comparisons if measure in it.pairs]):
             return True
     return False
-
-
-def describe_sum(cases: Sequence[Pairs]) -> str:
-    """Describe the move of one measure in some cases, as in `12 -> 14 messages, +16.7 %`."""
-    changes = [pairs.change for pairs in cases]
-    before = sum(change.before for change in changes) / len(changes)
-    now = sum(change.now for change in changes) / len(changes)
-    return f"over {len(cases)} cases together, {MeanChange(changes[0].kind, before, now)}"

@@ -1,7 +1,8 @@
 """Hold an algorithm's worst fault-free elections against the baseline, its claims and the budget.
 
 `--update` searches for them, and stores them. The gate then only repeats them, and tries the
-patterns of ids, since a change may have moved the worst case.
+patterns of ids, since a change may have moved the worst case. It searches again before it calls
+a case better.
 """
 
 from collections.abc import Iterator, Mapping
@@ -121,7 +122,10 @@ def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> WorstMeasure
         before = stored.messages
         repeated = search.messages
         is_chance = differs_by_chance(search, before)
-    if (before is None or job.search) and not search.is_stopped:
+    # The worst case may only have moved to other ids, or have needed a rare draw
+    seems_better = before is not None and search.messages < before and not is_chance
+    is_searched = (before is None or job.search or seems_better) and not search.is_stopped
+    if is_searched:
         # A new search, as one that went on from the baseline would find more in unchanged code
         again = make_search(job.algorithm, initiators, n)
         again.run()
@@ -140,6 +144,7 @@ def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> WorstMeasure
         before=before,
         repeated=repeated,
         differs_by_chance=is_chance,
+        is_searched=is_searched,
         wrong=wrong,
         rerun=replay_command(scenario, "simulate") if wrong else None,
         is_stopped=search.is_stopped or has_raised,

@@ -12,13 +12,23 @@ from bench.cli import cli
 from tests import ROOT
 
 
+def capture(*words: str) -> tuple[int, str, str]:
+    """Run a command as the program does, and return its exit code, its output and its standard error."""
+    out, err = io.StringIO(), io.StringIO()
+    with patch("sys.argv", ["election-bench", *words]), redirect_stdout(out), redirect_stderr(err):
+        try:
+            code = run_cli()
+        except SystemExit as end:
+            code = end.code
+    return code, out.getvalue(), err.getvalue()
+
+
 def refusal(*words: str, cwd: Path = ROOT) -> str:
     """Run a command that must refuse its input, and return its one line without the program's name."""
-    out, err = io.StringIO(), io.StringIO()
-    with chdir(cwd), patch("sys.argv", ["election-bench", *words]), redirect_stdout(out), redirect_stderr(err):
-        code = run_cli()
-    assert (code, out.getvalue()) == (2, ""), err.getvalue()
-    (line,) = err.getvalue().splitlines()
+    with chdir(cwd):
+        code, out, err = capture(*words)
+    assert (code, out) == (2, ""), err
+    (line,) = err.splitlines()
     assert line.startswith("election-bench: ")
     return line.removeprefix("election-bench: ")
 

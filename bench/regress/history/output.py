@@ -9,9 +9,10 @@ from bench._support.plural import pluralize
 from bench._support.text_files import escape_controls
 from bench._support.text_tables import make_table
 from bench._support.verdict import Decision, Verdict
+from bench.regress.case_lines import format_reason
+from bench.regress.ci_files import case_as_json
 from bench.regress.election_table import name_window
 from bench.regress.history.measure import COLUMNS, SHOWN_NODES, Change, Step
-from bench.regress.output import case_as_json, format_reason
 from bench.regress.sampled.mean_comparison import format_count
 
 CAPTION = f"messages per election of {SHOWN_NODES} nodes"

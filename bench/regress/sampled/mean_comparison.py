@@ -75,11 +75,16 @@ def format_apart(
 
 def format_percent_change(before: float, now: float) -> str:
     """Format a relative change to follow a count; an empty string if `before` is 0."""
-    if not before:
-        return ""
-    share = (now / before - 1) * 100
+    return f", {format_percent(now / before)}" if before else ""
+
+
+def format_percent(factor: float) -> str:
+    """Format a factor as a change with at least one digit that is not 0, such as `+0.04 %`."""
+    if math.isinf(factor):
+        return "new"
+    share = (factor - 1) * 100
     first_digit = -math.floor(math.log10(abs(share))) if share else 0  # its decimal place
-    return f", {share:+.{max(1, first_digit)}f} %"
+    return f"{share:+.{max(1, first_digit)}f} %"
 
 
 # -- comparing two samples -----------------------------------------------------------------------

@@ -61,6 +61,23 @@ class Pairs(NamedTuple):
         return [Pair(it.seed, self.allowed.high * it.before, it.now) for it in self.trials]
 
 
+class Tally(NamedTuple):
+    """How many trials are above the baseline's trial with the same seed, and how many below it."""
+
+    up: int
+    down: int
+
+    def __str__(self) -> str:
+        return f"{self.up:,} up, {self.down:,} down"
+
+
+def tally_trials(cases: Collection[Pairs]) -> Tally:
+    trials = [pair for pairs in cases for pair in pairs.trials]
+    up = sum(it.now > it.before for it in trials)
+    down = sum(it.now < it.before for it in trials)
+    return Tally(up, down)
+
+
 def can_pair(before: CountSample, now: CountSample) -> bool:
     """Return whether two samples have totals, and of the same message types."""
     reclassified = set(before.periodic) ^ set(now.periodic)
@@ -119,5 +136,4 @@ def select_moved(cases: Sequence[Pairs], direction: Direction) -> Iterator[int]:
 
 def moves_both_ways(cases: Collection[Pairs]) -> bool:
     """Return whether some trials have risen and others have fallen, as by other random numbers."""
-    trials = [pair for pairs in cases for pair in pairs.trials]
-    return any(it.now > it.before for it in trials) and any(it.now < it.before for it in trials)
+    return all(tally_trials(cases))

@@ -6,13 +6,13 @@ import pytest
 
 from bench.regress.baseline import Identity
 from bench.regress.case_result import Status
+from bench.regress.ci_files import case_as_json, write_gate_junit, write_gate_summary
 from bench.regress.gate import compare_case
 from bench.regress.measurements import ExactMeasurement
-from bench.regress.output import write_gate_junit, write_gate_summary
 from bench.regress.sampled.samples import CountSample, Mean
 from bench.regress.stored_cases import read_cases
 from bench.trial.row import SCHEMA
-from tests.helpers.gate_results import compare_sampled_case
+from tests.helpers.gate_results import compare_sampled_case, conclude
 
 
 def make_sample(messages=10, failed=0.0):
@@ -41,8 +41,9 @@ def test_the_outputs_for_ci_say_what_was_not_compared(tmp_path):
     ((case, before),) = read_cases("bully", "bully", {"bully under reorder:0.3 n=6": make_sample()}).samples.items()
     results = [compare_sampled_case("bully", case, before, make_sample(20), limit=5)]
     for write in (write_gate_junit, write_gate_summary):
-        write(tmp_path / write.__name__, results)
-        assert "messages were not compared" in (tmp_path / write.__name__).read_text()
+        write(tmp_path / write.__name__, conclude(results, tmp_path))
+        assert "messages were not compared" in (tmp_path / write.__name__).read_text(encoding="utf-8")
+    assert case_as_json(results[0])["baseline"] is None
 
 
 @pytest.mark.parametrize(("schema", "status"), [(7, Status.NOT_COMPARED), (SCHEMA, Status.WORSE)])

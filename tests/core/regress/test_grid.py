@@ -5,10 +5,8 @@ from election_bench import run
 from msgspec.structs import replace
 
 from algorithms.model import Model
-from bench._support.text_tables import list_rows
 from bench.errors import BadInputError
 from bench.regress import sampled_gate
-from bench.regress.election_table import tabulate_elections
 from bench.regress.exact_cases import make_cases
 from bench.regress.sampled.cases import SampledCase, parse_case_name
 from bench.regress.sampled.grid import add_window, list_cases
@@ -43,12 +41,6 @@ def test_a_follower_crashes_too():
     names = {case.name for case in list_cases("bully")}
     assert " under leader-crash with dead=second-highest n=7" in names
     assert " under crash-at:Ok,nth=1,node=3 with ids=ascending n=7" in names
-
-
-def test_the_table_shows_a_worse_case_if_the_main_elections_are_unchanged():
-    case = SampledCase("ring", 6, "rolling:every=3ms")
-    result = compare_sampled_case("ring", case, make_sample([{"Election": 9}]), make_sample([{"Election": 12}]), 5)
-    assert list(list_rows(tabulate_elections([result], ["ring"]))) == [("under rolling:every=3ms", "6", "9", "12", "—")]
 
 
 @pytest.mark.parametrize("fault", ["crash-at:Coordinator,nth=2", "none"])

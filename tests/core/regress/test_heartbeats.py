@@ -8,10 +8,10 @@ from msgspec.structs import replace
 from bench.engines.extremes.search import Election
 from bench.regress.baseline import read_baseline, write_baseline
 from bench.regress.case_result import Status
+from bench.regress.conclusion import list_slowest
 from bench.regress.exact_cases import WorstFound
 from bench.regress.judge import judge_case, withhold_praise
 from bench.regress.measurements import WorstMeasurement
-from bench.regress.output import list_slowest
 from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled.samples import DOWNTIME, CountSample, make_sample
 from bench.trial.traffic_rule import Exposure, MeanTime, allow_rate
@@ -48,7 +48,7 @@ def test_a_slow_failover_is_not_better_and_its_repair_is_not_worse(make_gate):
     assert code == 0
     assert re.search(r"PASS: 2 cases: 2 unchanged; longer downtime in . cases?, which does not fail", said)
     assert re.search(rf"slower mine.py:Mine {CRASH}: [\d.]+ -> [\d.]+ δ of downtime", said)
-    assert re.search(r"after a leader crash +4 +[\d.]+ +[\d.]+ \(within noise\)", said)
+    assert re.search(r"after a leader crash +4 +[\d.]+ +[\d.]+ .* within chance", said)
     assert "out of date" not in said
 
     before = read_baseline(BASELINE).entries[f"mine.py:Mine {CRASH}"].counts["Heartbeat"].mean
@@ -162,7 +162,7 @@ def test_fewer_heartbeats_are_better_only_without_a_fault(make_gate):
     _, said = regress(*edits.OMEGA_FEWER)
     assert "moved mine.py:Mine under none n=4" in said
     assert "PASS: 2 cases: 1 better, 1 unchanged;" in said
-    assert re.search(r"after a leader crash, in 8 δ +4 +72 +[\d.]+ \(counts as unchanged\)", said)
+    assert re.search(r"after a leader crash, in 8 δ +4 +heartbeats +72 +[\d.]+ .* no clear rise in rate", said)
 
 
 def test_a_larger_heartbeat_is_named(make_gate):

@@ -12,27 +12,22 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.errors import BadInputError
 from bench.oracle.checked_simulation import CheckedSimulator
 from bench.oracle.theorem_check import Runner, check_trial, max_messages
-from bench.regress.baseline import Baseline, algorithm_label, read_baseline, write_baseline
+from bench.regress.baseline import algorithm_label, read_baseline, write_baseline
+from bench.regress.case_lines import describe_case
+from bench.regress.ci_files import write_gate_junit, write_gate_summary
+from bench.regress.conclusion import format_totals, judge_cases
 from bench.regress.exact_cases import make_case_scenario, make_cases
 from bench.regress.exact_checks import check_bounds, check_mean
 from bench.regress.growth import fit_growth
 from bench.regress.judge import judge_case
 from bench.regress.measurements import GoneCase
-from bench.regress.output import (
-    describe_case,
-    format_totals,
-    judge_cases,
-    print_baseline_gaps,
-    write_gate_junit,
-    write_gate_summary,
-)
 from bench.regress.sampled.cases import SAMPLED_FAULTS, SampledCase, parse_case_name
 from bench.regress.sampled.grid import list_cases
 from bench.regress.sampled.mean_comparison import compare_means, select_decisive, z_threshold
 from bench.regress.sampled.samples import MIN_TRIALS, CountSample, Mean, make_sample, simulate_trials
 from bench.regress.show_side_by_side import format_side_by_side
 from bench.trial.faults.catalogue import FAULTS
-from tests.helpers.gate_results import compare_sampled_case, judge_count
+from tests.helpers.gate_results import compare_sampled_case, conclude, judge_count
 
 # -- what it says ----------------------------------------------------------------------------------------------------
 
@@ -59,7 +54,7 @@ def test_every_case_is_counted_once_and_only_worse_ones_fail(tmp_path: Path) -> 
     assert judge_cases([stalled, *failing]) == "FAIL"
     totals = "7 cases: 1 broken, 1 worse, 1 invalid, 1 better, 1 unchanged, 1 new, 1 gone"
     assert format_totals([*passing, stalled, *failing]) == totals
-    write_gate_junit(tmp_path / "gate.xml", passing + failing)
+    write_gate_junit(tmp_path / "gate.xml", conclude(passing + failing, tmp_path))
     assert ElementTree.parse(tmp_path / "gate.xml").getroot().get("failures") == "2"
 
 
@@ -67,9 +62,9 @@ def test_the_summary_lists_the_smallest_failures_on_a_new_line(tmp_path: Path) -
     summary = tmp_path / "summary.md"
     summary.write_text("an earlier step")
     worse = [judge_count(f"ring all n={n}", n**3, before=2 * n, algorithm="ring") for n in range(30, 1, -1)]
-    write_gate_summary(summary, [*worse, judge_count("ring one n=4", 4, before=8)])
-    earlier, head, first, *_ = summary.read_text(encoding="utf-8").split("\n\n")
-    assert (earlier, head) == ("an earlier step", "❌ Message counts in 30 cases: 29 worse, 1 better")
+    write_gate_summary(summary, conclude([*worse, judge_count("ring one n=4", 4, before=8)], tmp_path))
+    earlier, head, _table, first, *_ = summary.read_text(encoding="utf-8").split("\n\n")
+    assert (earlier, head) == ("an earlier step", "❌ **Message counts.** FAIL: 30 cases: 29 worse, 1 better")
     assert first == "Start with ring all n=2: 4 -> 8, +100.0 %"
     assert re.findall(r"\| ring (\w+ n=\d+)", summary.read_text(encoding="utf-8")) == [
         *(f"all n={n}" for n in range(2, 7)),
@@ -83,7 +78,7 @@ def test_a_case_of_a_recovery_can_be_shown(tmp_path: Path) -> None:
 
 def test_junit_is_well_formed_whatever_an_exception_says(tmp_path: Path) -> None:
     wrong = judge_count("x n=2", 1, ["\x1b[31mred & <b>\x00\ud800\x1b[0m\nnext"])
-    write_gate_junit(tmp_path / "gate.xml", [wrong])
+    write_gate_junit(tmp_path / "gate.xml", conclude([wrong], tmp_path))
     (failure,) = ElementTree.parse(tmp_path / "gate.xml").iter("failure")
     assert failure.text == "\\x1b[31mred & <b>\\x00\\ud800\\x1b[0m\nnext"
     assert describe_case(wrong).count("\n") == 0
@@ -105,9 +100,9 @@ def test_a_baseline_is_never_written_with_less_in_it_unless_a_copy_is_kept(tmp_p
         write_baseline(path, {})
 
 
-def test_a_baseline_that_is_too_high_is_named(capsys: pytest.CaptureFixture[str]) -> None:
-    print_baseline_gaps(Path("b.json"), Baseline(), {}, [judge_count("ring all n=4", 8, before=99)])
-    assert "b.json is out of date in 1 case: 1 better" in capsys.readouterr().out
+def test_a_baseline_that_is_too_high_is_named(tmp_path: Path) -> None:
+    (warning,) = conclude([judge_count("ring all n=4", 8, before=99)], tmp_path).warnings
+    assert "b.json is out of date in 1 case: 1 better" in warning
 
 
 @pytest.mark.parametrize(

@@ -8,8 +8,9 @@ from msgspec.structs import replace
 
 from algorithms.model import Bounds, Formula
 from bench.engines.extremes.search import Election, count_messages
-from bench.regress import complexity_limits, output
+from bench.regress import ci_files, complexity_limits
 from bench.regress.baseline import Baseline
+from bench.regress.case_lines import describe_case
 from bench.regress.election_table import list_rows, summarize_entries
 from bench.regress.exact_cases import WorstFound, make_case_scenario
 from bench.regress.exact_checks import check_case, compare_with_bounds
@@ -28,7 +29,7 @@ from bench.regress.show_side_by_side import truncate
 from bench.regress.stored_cases import read_cases
 from bench.regress.worst_cases import WorstCaseJob, check_worst_case, check_worst_cases
 from tests import ROOT
-from tests.helpers.gate_results import compare_sampled_case, judge_count
+from tests.helpers.gate_results import compare_sampled_case, conclude, judge_count
 
 
 def sample_of(*asks, **fields):
@@ -43,10 +44,10 @@ def compare(before, now, algorithm="ring"):
 def export(tmp_path):
     def export(result):
         """Return a case in `--json`, the entries of `--bench-json`, and the Markdown."""
-        output.write_smaller_is_better(tmp_path / "counts.json", [result])
-        output.write_gate_summary(tmp_path / "summary.md", [result])
+        ci_files.write_smaller_is_better(tmp_path / "counts.json", conclude([result], tmp_path))
+        ci_files.write_gate_summary(tmp_path / "summary.md", conclude([result], tmp_path))
         entries = json.loads((tmp_path / "counts.json").read_text())
-        return output.case_as_json(result), entries, (tmp_path / "summary.md").read_text(encoding="utf-8")
+        return ci_files.case_as_json(result), entries, (tmp_path / "summary.md").read_text(encoding="utf-8")
 
     return export
 
@@ -60,8 +61,8 @@ def test_a_mean_keeps_its_decimals(export):
 
 def test_a_mean_that_has_moved_a_little_is_not_as_before():
     result = compare(sample_of(*[3] * 100), sample_of(*[3] * 98, 4, 4))
-    assert output.describe_case(result).endswith("3.02 messages, 3 in the baseline (mean of 100 trials, within noise)")
-    assert [(row.before, row.now) for row in list_rows("ring", [result])] == [("3", "3.02 (within noise)")]
+    assert describe_case(result).endswith("3.02 messages, 3 in the baseline (mean of 100 trials, within chance)")
+    assert [(row.before, row.now) for row in list_rows("ring", [result])] == [("3", "3.02")]
 
 
 @pytest.mark.parametrize(
@@ -79,7 +80,7 @@ def test_a_stopped_election_has_no_count_beside_a_theorem_or_a_budget(monkeypatc
     exact = check_case(" all n=8", replace(make_case_scenario("ring", 8), limit=20))
     monkeypatch.setattr(complexity_limits, "MAX_TRIAL_EVENTS", 10)
     budget = next(complexity_limits.check_scaling("ring", complexity_limits.parse_budget("1")))
-    assert [output.case_as_json(judge_case(it))["messages"] for it in (exact, budget)] == [None, None]
+    assert [ci_files.case_as_json(judge_case(it))["messages"] for it in (exact, budget)] == [None, None]
     assert budget.wrong[0].endswith("stopped before the election ended")
 
 
@@ -118,17 +119,34 @@ def check_worst(algorithm, stored, search):
     return compare_case(result, read_cases(algorithm, algorithm, {}))
 
 
-def test_a_worst_case_shows_its_count_although_that_decides_nothing():
-    first = WorstFound(1, Election((1, 2, 3, 4)))
-    repeated, searched = (check_worst("itai_rodeh", first, search).measured.worst for search in (False, True))
+FIRST_ELECTION = WorstFound(1, Election((1, 2, 3, 4)))
+
+
+def test_the_maximum_of_a_search_is_not_compared_with_one_seed(export):
+    searched = check_worst("itai_rodeh", FIRST_ELECTION, search=True).measured.worst
+    result = check_worst("itai_rodeh", replace(searched, messages=searched.messages + 50), search=False)
+    case, entries, summary = export(result)
+    assert (case["status"], case["messages"], entries) == ("not compared", None, [])
+    assert "the stored one does not repeat" in summary
+    assert [(row.before, row.now) for row in list_rows("itai_rodeh", [result])] == [(str(searched.messages + 50), "")]
+
+
+def test_a_new_search_shows_its_count_although_that_decides_nothing():
+    repeated, searched = (check_worst("itai_rodeh", FIRST_ELECTION, it).measured.worst for it in (False, True))
     assert searched.messages > repeated.messages
-    for stored, search, remark in (
-        (replace(searched, messages=searched.messages - 1), False, "within noise"),
-        (repeated, True, "found by a new search"),
-    ):
-        result = check_worst("itai_rodeh", stored, search)
-        assert (result.status, result.count.now, result.move.reasons) == ("unchanged", searched.messages, [])
-        assert [row.now for row in list_rows("itai_rodeh", [result])] == [f"{searched.messages} ({remark})"]
+    result = check_worst("itai_rodeh", repeated, search=True)
+    assert (result.status, result.count.now, result.move.reasons) == ("unchanged", searched.messages, [])
+    assert result.count.remark == "found by a new search"
+
+
+def test_a_worst_case_that_has_moved_to_other_ids_is_not_better():
+    def check(stored):
+        return judge_case(check_worst_case(WorstCaseJob("franklin", stored, search=False), "all", 11))
+
+    most = check({}).count.now
+    plain = Election(tuple(range(1, 12)))
+    assert check({" worst found n=11": WorstFound(most, plain)}).status == "unchanged"
+    assert check({" worst found n=11": WorstFound(most + 1, plain)}).status == "better"
 
 
 def test_a_rise_that_needs_equal_link_delays_is_no_noise():
@@ -158,8 +176,8 @@ def test_the_table_of_a_baseline_gives_the_bytes_of_the_messages_that_it_counts(
 
 def test_a_case_that_is_gone_keeps_its_count_and_is_no_passed_test(tmp_path):
     (gone,) = find_missing_cases(Baseline({"raft under none n=16": BEATING}), {"raft": "raft"}, [])
-    assert output.case_as_json(gone)["baseline"] == 7
-    output.write_gate_junit(tmp_path / "gate.xml", [gone])
+    assert ci_files.case_as_json(gone)["baseline"] == 7
+    ci_files.write_gate_junit(tmp_path / "gate.xml", conclude([gone], tmp_path))
     assert [it.text for it in ElementTree.parse(tmp_path / "gate.xml").iter("skipped")] == ["only the baseline has it"]
 
 
@@ -187,6 +205,6 @@ def test_an_election_that_raises_has_no_count_and_the_larger_ones_are_not_gone(t
     (tmp_path / "lcr.py").write_text(source.replace("self.elect(self.id)", "raise KeyError"))
     name = f"{tmp_path}/lcr.py:LCR"
     (broken,) = map(judge_case, check_worst_cases(WorstCaseJob(name, {}, search=False)))
-    assert output.case_as_json(broken)["messages"] is None
+    assert ci_files.case_as_json(broken)["messages"] is None
     stored = Baseline({"lcr worst found n=8": broken.measured.worst, "lcr under none n=4": CountSample(1, {}, 0)})
     assert [it.name for it in find_missing_cases(stored, {name: "lcr"}, [broken])] == ["lcr under none n=4"]

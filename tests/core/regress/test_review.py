@@ -6,13 +6,14 @@ import pytest
 
 from bench.regress.accepted_rise import format_accepted
 from bench.regress.baseline import read_baseline
+from bench.regress.case_lines import describe_case
+from bench.regress.ci_files import write_gate_junit, write_gate_summary
 from bench.regress.judge import accept_failures
-from bench.regress.output import describe_case, write_gate_junit, write_gate_summary
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import make_sample
 from tests.helpers.gate import BASELINE, SmallGate
-from tests.helpers.gate_results import compare_sampled_case, judge_count
+from tests.helpers.gate_results import compare_sampled_case, conclude, judge_count
 
 ANNOUNCE = "self.send(NEXT, Leader(self.id))"
 
@@ -61,8 +62,8 @@ def test_junit_and_the_summary_blame_the_request_and_not_its_reply(tmp_path):
     result = judge("none", count(10), count(15))
     guilty = describe_case(result, brief=True).partition(": ")[2]
     assert guilty.startswith("Offer: 15 sent, 10 in the baseline")
-    write_gate_junit(tmp_path / "gate.xml", [result])
+    write_gate_junit(tmp_path / "gate.xml", conclude([result], tmp_path))
     (failure,) = ElementTree.parse(tmp_path / "gate.xml").iter("failure")
     assert (failure.get("message"), "10 -> 15 Ack" in failure.text) == (guilty, True)
-    write_gate_summary(tmp_path / "gate.md", [result])
+    write_gate_summary(tmp_path / "gate.md", conclude([result], tmp_path))
     assert (tmp_path / "gate.md").read_text(encoding="utf-8").endswith(f"| {guilty} |\n")

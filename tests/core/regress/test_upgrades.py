@@ -63,8 +63,8 @@ def test_only_0_9_and_later_ran_the_sampled_cases_that_a_baseline_lacks(make_gat
 
 
 def test_a_worst_case_fails_no_baseline_from_before_the_search(make_gate):
-    make_gate()(*SILENT_AMONG_SIX, update=True)
-    regress = make_gate(worst_sizes=(6,))
+    make_gate(OLD)(*SILENT_AMONG_SIX, update=True)
+    regress = make_gate(OLD, worst_sizes=(6,))
     assert regress(*SILENT_AMONG_SIX)[0] == 1
     date_baseline(schema=0)
     code, said = regress(*SILENT_AMONG_SIX)

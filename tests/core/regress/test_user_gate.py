@@ -51,8 +51,8 @@ def test_a_baseline_alone_is_a_gate(
     write_roll_call(tmp_path / "later/mine.py", None, CALL_AGAIN + WAKE)
     code, said = regress("later/mine.py")
     assert code == 1
-    assert re.search(r"worst first election found +8 +56 +112 +n² − n +2n² − 2n", said)
-    assert "\nWORSE mine.py:RollCall worst found" in said
+    assert re.search(r"worst first election found +8 +56 +112 .* worse +n² − n -> 2n² − 2n", said)
+    assert "\nWORSE mine.py:RollCall under leader-crash n=5" in said
     assert said.endswith("FAIL: 12 cases: 12 worse\n")
     assert said.count("WORSE") == 1
     (tmp_path / "mine.py").unlink()

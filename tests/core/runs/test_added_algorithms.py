@@ -22,7 +22,7 @@ from bench.trial.loader.user_code import is_users_file
 from bench.trial.resolve import forget_loaded, refresh
 from tests import ROOT
 from tests.helpers.gate import SmallGate
-from tests.helpers.in_process import invoke, refusal, succeed
+from tests.helpers.in_process import capture, invoke, refusal, succeed
 
 LCR = (ROOT / "bench/docs/programs/lcr.py").read_text()
 NAME = "algorithms.lcr:LCR"
@@ -195,8 +195,9 @@ def test_the_gate_says_how_to_record_it_and_then_fails_doubled_sends(added, tmp_
     baseline = tmp_path / "results/baseline.json"
     before = json.loads(baseline.read_text())
 
-    *_, verdict = succeed("regress").stdout.splitlines()
-    _, *words = shlex.split(verdict.partition("record its counts with: ")[2])
+    code, _, errors = capture("regress")
+    assert code == 2
+    _, *words = shlex.split(errors.partition("record its counts with: ")[2])
     succeed(*words)
     assert before.items() < json.loads(baseline.read_text()).items()
     assert "record" not in succeed("regress").stdout

@@ -15,16 +15,14 @@ from bench.oracle.checked_simulation import CheckedSimulator
 from bench.oracle.theorem_check import check_trial
 from bench.regress import main as regress
 from bench.regress import sampled_gate
-from bench.regress.baseline import Baseline, read_baseline, write_baseline
+from bench.regress.baseline import read_baseline, write_baseline
 from bench.regress.exact_cases import make_cases
 from bench.regress.exact_checks import check_heartbeats
-from bench.regress.output import print_baseline_gaps
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.samples import CountSample
 from bench.regress.show_side_by_side import format_side_by_side
 from tests import ROOT
 from tests.helpers.commands import bench, run_command
-from tests.helpers.gate_results import judge_count
 from tests.helpers.needs import need
 
 
@@ -77,11 +75,6 @@ def test_bad_input_gets_one_line(tmp_path: Path) -> None:
             "",
             f"--baseline: there is no file {str(missing)!r}; --update writes",
         ),
-        (
-            ("-a", "tests.helpers.nodes:Doubled"),
-            "true",
-            "has no case of 'tests.helpers.nodes:Doubled'; record its counts with: election-bench regress -a",
-        ),
         (("-a", "ring", "--update", "-x"), "", "--update: "),
         (("-a", "ring", "--because", "so"), "", "--because: "),
         (("--show", "ring never n=4"), "", "--show: there is no case 'ring never n=4'"),
@@ -92,14 +85,11 @@ def test_bad_input_gets_one_line(tmp_path: Path) -> None:
         assert says in done.stderr
 
 
-def test_without_a_baseline_it_fails_in_ci_alone(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_without_a_baseline_it_fails_in_ci(tmp_path: Path) -> None:
     refused = gate("-a", "omega", "-q", folder=tmp_path, ci="true")
     assert refused.returncode == 2
     assert "there is no file 'results/baseline.json'; --update writes one" in refused.stderr
     assert list(tmp_path.iterdir()) == []
-    regress.check_baseline(Path("none.json"), Baseline(), {"omega": "omega"}, must_fit=False)
-    print_baseline_gaps(Path("none.json"), Baseline(), {}, [judge_count("omega heartbeats n=5", 200)])
-    assert capsys.readouterr().out.startswith("none.json is out of date in 1 case: 1 new")
 
 
 def test_what_got_worse_needs_a_word(

@@ -75,8 +75,8 @@ def test_a_regression_is_told_as_two_formulas(tmp_path):
     before = check(f"{tmp_path}/lcr.py:LCR")
     name = f"{tmp_path}/loud.py:LCR"
     (row,) = list_rows(name, [compare_case(result, read_cases(name, "lcr", {})) for result in check(name, before)])
-    assert (row.election, row.nodes, row.before, row.now) == ("worst first election found", "11", "77", "154")
-    assert (row.formula_before, row.formula_now) == ("(n² + 3n)/2", "n² + 3n")
+    assert (row.election, row.case.n, row.before, row.now) == ("worst first election found", 11, "77", "154")
+    assert row.formula == "(n² + 3n)/2 -> n² + 3n"
 
 
 @pytest.mark.nightly

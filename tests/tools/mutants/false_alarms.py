@@ -11,7 +11,7 @@ from itertools import permutations
 from msgspec.structs import replace
 
 from bench._support.host.worker_pool import map_in_order
-from bench.regress.output import describe_case
+from bench.regress.case_lines import describe_case
 from bench.regress.sampled_gate import SampledGate
 from bench.regress.stored_cases import read_cases
 from tests.tools.mutants.edits import LABEL, Edit, record, run_edit

@@ -21,9 +21,9 @@ from bench._support.host.worker_pool import map_in_order
 from bench.errors import BadInputError
 from bench.regress import gate
 from bench.regress.baseline import read_baseline
+from bench.regress.case_lines import describe_case
 from bench.regress.exact_checks import check_cases
 from bench.regress.judge import judge_case
-from bench.regress.output import describe_case
 from bench.regress.sampled_gate import SampledGate, SampleJob
 from bench.regress.stored_cases import read_cases
 from bench.regress.worst_cases import WorstCaseJob, check_worst_cases
