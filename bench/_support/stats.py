@@ -38,10 +38,11 @@ def fit_line(xs: Sequence[float], ys: Sequence[float]) -> FittedLine:
 
 
 @cache  # each cell of a report asks, and the bisection takes 0.7 ms for 100 degrees
-def student_t_critical(degrees: int) -> float:
-    """Return the critical value of Student's t for a two-sided 95% interval."""
+def student_t_critical(degrees: int, level: float = 0.95) -> float:
+    """Return the critical value of Student's t for a two-sided interval of a confidence `level`."""
     coverage = partial(student_t_coverage, degrees=degrees)
-    return _invert(coverage, 0.95, high=13.0)  # it is 12.7 for one degree of freedom
+    # It is highest for one degree of freedom, at about 0.64 / (1 - level)
+    return _invert(coverage, level, high=0.65 / (1 - level))
 
 
 def _invert(cdf: Callable[[float], float], probability: float, high: float) -> float:

@@ -20,7 +20,7 @@ from bench.regress.sampled.cases import list_periodic_kinds
 from bench.regress.sampled.defects import describe_defect, find_rerun
 from bench.regress.sampled.mean_comparison import format_percent_change
 from bench.regress.sampled.message_attribution import SAFETY_VIOLATION
-from bench.regress.sampled.new_samples import LeftOut
+from bench.regress.sampled.new_samples import LeftOut, could_all_fail
 from bench.regress.sampled.paired_comparison import Direction
 from bench.regress.sampled.samples import Measure
 from bench.regress.sampled.traffic import count_shown
@@ -194,7 +194,7 @@ def _compare_sampled(measured: SampledMeasurement, is_slower: bool) -> CaseResul
         move = _describe_move(compared, is_slower)
         count = _make_count(compared, _explain_difference(measured, compared, is_slower))
     left_out = measured.renewed.reason if isinstance(measured.renewed, LeftOut) else None
-    if left_out and not move.is_rise:
+    if left_out and not move.is_rise and not could_all_fail(compared.before):
         lost = f"it can no longer be measured: {left_out}"
         move = Move([lost], is_rise=True, measure=Measure.FAILED)
 

@@ -11,6 +11,7 @@ from statistics import NormalDist
 
 import msgspec
 
+from bench._support.stats import student_t_critical
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import (
     MIN_TRIALS,
@@ -32,6 +33,7 @@ class MeanChange(msgspec.Struct, frozen=True):
     before: float
     now: float
     error: float = 0.0  # the standard error of the change
+    degrees: int = 1  # of freedom of that error
 
     @property
     def rise(self) -> float:
@@ -41,6 +43,15 @@ class MeanChange(msgspec.Struct, frozen=True):
     def z_score(self) -> float:
         """Return the change in standard errors, which is infinite without variance."""
         return self.rise / self.error if self.error else math.copysign(math.inf, self.rise)
+
+    def compute_margin(self, limit: float) -> float:
+        """Return the change that is as unlikely as `limit` standard deviations of a normal law."""
+        level = math.erf(limit / math.sqrt(2))
+        return self.error * student_t_critical(self.degrees, level)
+
+    def is_significant(self, limit: float) -> bool:
+        # The first test spares most changes the search for Student's quantile, which is higher
+        return abs(self.z_score) > limit and abs(self.rise) > self.compute_margin(limit)
 
     def __str__(self) -> str:
         if self.kind == "failed":
@@ -96,12 +107,29 @@ def compare_means(before: CountSample, now: CountSample) -> list[MeanChange]:
             continue
         # A few trials may happen to have the same count, which would look exact
         widest = max(old.spread, new.spread)
-        variance = sum(
-            (widest if trials <= MIN_TRIALS else mean.spread) ** 2 / trials
+        samples = [
+            (widest if trials <= MIN_TRIALS else mean.spread, trials)
             for trials, mean in zip(sizes, (old, new), strict=True)
-        )
-        changes.append(MeanChange(kind, old.mean, new.mean, math.sqrt(variance)))
+        ]
+        changes.append(MeanChange(kind, old.mean, new.mean, *estimate_error(samples)))
     return changes
+
+
+def estimate_error(samples: Sequence[tuple[float, int]]) -> tuple[float, int]:
+    """Return the standard error of a difference of means, and Welch's degrees of freedom.
+
+    A sample is given as its population standard deviation and its number of trials.
+    """
+    variance = 0.0
+    uncertainty = 0.0  # of that variance
+    for spread, trials in samples:
+        degrees = max(1, trials - 1)
+        own = spread**2 / degrees
+        variance += own
+        uncertainty += own**2 / degrees
+    if not variance:
+        return 0.0, 1
+    return math.sqrt(variance), round(variance**2 / uncertainty)
 
 
 def select_decisive(changes: Sequence[MeanChange], limit: float) -> list[MeanChange]:
@@ -111,13 +139,13 @@ def select_decisive(changes: Sequence[MeanChange], limit: float) -> list[MeanCha
     are tested by type, or else by cause, because a rare one is lost in the variance of the total.
     """
     total = sum(it.rise for it in changes if is_message_type(it.kind))
-    significant = [it for it in changes if abs(it.z_score) > limit]
+    significant = [it for it in changes if it.is_significant(limit)]
     decisive = [it for it in significant if it.kind in (PAYLOAD, "failed")]
     types = [it for it in significant if is_message_type(it.kind)]
     causes = [it for it in significant if " after " in it.kind]
     for parts, least in ((types, 0), (causes, MIN_EFFECT_ON_TOTAL)):
         net = sum(it.rise for it in parts)
-        noise = limit * sum(it.error for it in parts)
+        noise = sum(it.compute_margin(limit) for it in parts)
         if abs(net) > max(noise, ROUNDING) and moves_total(net, total, least):
             return [it for it in parts if it.rise * net > 0] + decisive
     return decisive
@@ -127,8 +155,3 @@ def z_threshold(samples: Sequence[CountSample]) -> float:
     """Return the Bonferroni-corrected threshold for these samples, in standard errors."""
     tests = sum(len(sample.counts) + 1 for sample in samples)  # plus one for new message types
     return NormalDist().inv_cdf(1 - FALSE_ALARM_RATE / max(1, tests))
-
-
-def widen_threshold(limit: float, trials: int) -> float:
-    """Turn a quantile of the normal distribution into that of Student's t (Cornish-Fisher)."""
-    return limit * (1 + (limit**2 + 1) / (4 * trials))

@@ -2,9 +2,11 @@
 
 from typing import NamedTuple
 
+from bench._support.stats import fisher_exact
 from bench.oracle.checked_simulation import DECLARE_IDS
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.grid import MAX_EXPENSIVE_NODES
+from bench.regress.sampled.mean_comparison import FALSE_ALARM_RATE
 from bench.regress.sampled.samples import (
     MAX_TRIALS,
     MIN_TRIALS,
@@ -24,7 +26,7 @@ from bench.trial.row import DEADLOCK
 from bench.trial.scenario import find_algorithm, is_program
 from bench.trial.withheld import explain_withheld
 
-MAX_ENDLESS_TRIALS = 3  # a case is left out if it begins with so many, since each takes long
+MAX_ENDLESS_TRIALS = 3  # a new case that begins with so many is left out, since each takes long
 # Under a fault that the model excludes, a case is gated only if at most this fraction fails.
 # Otherwise a redundant message would mask the fault, and removing it would be a regression
 MAX_FAILED_OUTSIDE_MODEL = 0.1
@@ -50,7 +52,7 @@ def sample_new_case(case: SampledCase, is_gated: bool = False) -> CountSample | 
             continue
         if not is_wanted and fails_often(case, trials):
             return LeftOut(OUTSIDE_MODEL)
-        if never_elects(trials):
+        if never_elects(trials, is_gated):
             return LeftOut(explain_failure(case) if is_wanted else OUTSIDE_MODEL)
     needed = count_needed_trials(case, summarize(case, trials))
     return summarize(case, trials + simulate_trials((case, range(MIN_TRIALS, needed))))
@@ -63,11 +65,17 @@ def count_needed_trials(case: SampledCase, sample: CountSample) -> int:
     return MAX_TRIALS if varies and is_quick else MIN_TRIALS
 
 
-def never_elects(trials: list[Counts]) -> bool:
+def never_elects(trials: list[Counts], is_gated: bool) -> bool:
     """Return whether the first trials suffice to say that no election succeeds."""
-    if len(trials) == MAX_ENDLESS_TRIALS:
+    if len(trials) == MAX_ENDLESS_TRIALS and not is_gated:
         return all(UNFINISHED in counts for counts in trials)
     return len(trials) == MIN_TRIALS and all(counts["failed"] for counts in trials)
+
+
+def could_all_fail(before: CountSample) -> bool:
+    """Return whether so many elections of a case failed that chance may now fail all of them."""
+    failed = round(before.failed * before.trials)
+    return fisher_exact(failed, before.trials, MIN_TRIALS, MIN_TRIALS) > FALSE_ALARM_RATE
 
 
 def fails_often(case: SampledCase, trials: list[Counts]) -> bool:

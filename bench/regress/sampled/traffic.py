@@ -10,12 +10,7 @@ from msgspec.structs import replace
 from bench.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.sampled.cases import SAMPLED_DELTA, SampledCase, list_periodic_kinds
 from bench.regress.sampled.grid import add_window
-from bench.regress.sampled.mean_comparison import (
-    MeanChange,
-    compare_means,
-    select_decisive,
-    widen_threshold,
-)
+from bench.regress.sampled.mean_comparison import MeanChange, compare_means, select_decisive
 from bench.regress.sampled.paired_comparison import Z_THRESHOLD, Pairs, can_pair, pair_trials
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import HEARTBEAT_MEASURES, CountSample, Mean, Measure, sum_means
@@ -72,7 +67,6 @@ def split_both(algorithm: str, before: CountSample, now: CountSample) -> tuple[T
 
 def judge_means(case: SampledCase, before: CountSample, now: CountSample, limit: float) -> Changes:
     """Return the means that have moved by more than `limit` standard errors."""
-    limit = widen_threshold(limit, before.trials + now.trials)
     old, new = split_both(case.algorithm, before, now)
     changes: Changes = defaultdict(list)
     measures = {"failed": Measure.FAILED, PAYLOAD: Measure.PAYLOAD}
@@ -85,7 +79,8 @@ def judge_means(case: SampledCase, before: CountSample, now: CountSample, limit:
             changes[Measure.HEARTBEATS].append(change)
     if before.downtime is not None and now.downtime is not None:
         times = (replace(it, counts={Measure.DOWNTIME: it.downtime}) for it in (before, now))
-        changes[Measure.DOWNTIME] = [it for it in compare_means(*times) if it.z_score > limit]
+        longer = [it for it in compare_means(*times) if it.rise > 0]
+        changes[Measure.DOWNTIME] = [it for it in longer if it.is_significant(limit)]
     return changes
 
 
@@ -108,8 +103,7 @@ def list_pairs(case: SampledCase, before: CountSample, now: CountSample) -> dict
 def have_heartbeats_fallen(case: SampledCase, before: CountSample, now: CountSample) -> bool:
     """Return whether there are clearly fewer heartbeats or bytes, whatever explains that."""
     old, new = split_both(case.algorithm, before, now)
-    limit = widen_threshold(Z_THRESHOLD, before.trials + now.trials)
-    changes = select_decisive(compare_means(old.heartbeats, new.heartbeats), limit)
+    changes = select_decisive(compare_means(old.heartbeats, new.heartbeats), Z_THRESHOLD)
     return any(change.rise < 0 for change in changes)
 
 
