@@ -112,7 +112,8 @@ def measure_graph(scenario: Scenario) -> tuple[int, int]:
 def max_messages(scenario: Scenario) -> int:
     """Return the most messages that an election may send, as known before it runs.
 
-    If the count depends on random draws, this is the highest declared bound that has a value.
+    If the count depends on random draws, this is the highest declared bound that has a value, or
+    else n².
     """
     claims = claims_of(scenario.node_class)
     arrangement = arrangement_of(scenario)
@@ -122,7 +123,8 @@ def max_messages(scenario: Scenario) -> int:
         return fixed + sum(counts[-1] for counts in ranges.values())
     formulas = (claims.all.best, claims.all.mean, claims.all.worst)
     values = [formula.value for formula in formulas if formula.value is not None]
-    return int(max((value(scenario.n, len(scenario.live)) for value in values), default=0))
+    bounds = [value(scenario.n, len(scenario.live)) for value in values]
+    return int(max(bounds, default=scenario.n**2))
 
 
 def schedule_dependent_kinds(execution: Execution, scenario: Scenario) -> set[str] | None:

@@ -15,6 +15,7 @@ from algorithms.parameter import declared_properties
 from bench._support.exec_errors import explain_format
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench.errors import LoadError
+from bench.trial.inherited_claims import inherit_claims
 from bench.trial.loader.added_files import find_added_file, list_added_files
 from bench.trial.loader.infer_class_name import has_directory, list_algorithm_classes, split_name
 from bench.trial.loader.origin import Origin, find_origin, is_built_in, origins
@@ -74,7 +75,8 @@ def find_algorithm(name: str) -> type[Node]:
             raise ValueError(f"{name} is a program, and {NEEDS_FORK}; name a file.py:Class")
         unfit = explain_format(name)
         raise ValueError(unfit or f"no algorithm {name!r}; {suggest_algorithm(name)}")
-    return prepare_class(name)
+    written = prepare_class(name)
+    return _derive_variant(written, select_variant(written, {}))
 
 
 def load_node_classes(names: Iterable[str]) -> dict[str, type[Node]]:
@@ -99,21 +101,36 @@ def find_variant(name: str, texts: Mapping[str, str]) -> type[Node]:
     """Return the class of an algorithm, with the label, model and claims for these parameters."""
     node_class = find_algorithm(name)
     variant = select_variant(node_class, texts)
-    return _derive_variant(name, variant) if variant else node_class
+    if variant is select_variant(node_class, {}):
+        return node_class
+    return _derive_variant(getattr(node_class, "_as_written", node_class), variant)
 
 
 @cache
-def _derive_variant(name: str, variant: NamedVariant) -> type[Node]:
-    """Create a subclass that runs the same code, and declares what a named variant does."""
-    node_class = find_algorithm(name)
-    declared = {
+def _derive_variant(node_class: type[Node], variant: NamedVariant | None) -> type[Node]:
+    """Return a class with the model and the claims for its defaults, and for a named variant.
+
+    If it declares others, the result is a subclass that runs the same code.
+    """
+    claims = variant.claims if variant else getattr(node_class, "claims", None)
+    if claims is None:
+        return node_class
+    adapted = inherit_claims(node_class, claims)
+    if variant is None and adapted is claims:
+        return node_class
+    declared: dict[str, object] = {
         "__module__": node_class.__module__,
-        "label": variant.label,
-        "model": variant.model,
-        "claims": variant.claims,
-        # As its default, the value is no deviation from the theorem
-        variant.parameter: replace(node_class.parameters[variant.parameter], default=variant.value),
+        "__qualname__": node_class.__qualname__,
+        "__doc__": node_class.__doc__,
+        "_as_written": node_class,
+        "model": variant.model if variant else node_class.model,
+        "claims": adapted,
     }
+    if variant and variant is not select_variant(node_class, {}):
+        declared["label"] = variant.label
+        # As its default, the value is no deviation from the theorem
+        parameter = node_class.parameters[variant.parameter]
+        declared[variant.parameter] = replace(parameter, default=variant.value)
     derived: type[Node] = type(node_class.__name__, (node_class,), declared)
     # A new class collects its handlers again, without what was wrapped around them since
     derived._handlers = node_class._handlers

@@ -22,6 +22,7 @@ from algorithms.model import (
 )
 from bench.trial.external.declared_claims import DeclaredClaims, count_function
 from bench.trial.external.process import quote
+from bench.trial.inherited_claims import adapt_claims
 
 PROTOCOL_VERSION = 1  # a program of an older version stays valid
 
@@ -209,7 +210,8 @@ def make_claims(declared: Declaration, kinds: tuple[type[Message], ...]) -> Clai
     """
     claimed = declared.claims or DeclaredClaims()
     if isinstance(claimed, str):
-        return borrow_theorem(claimed, kinds)
+        parameters = {name: make_parameter(it) for name, it in declared.parameters.items()}
+        return adapt_claims(borrow_theorem(claimed, kinds), ALGORITHMS[claimed], parameters)
     return claimed.make_claims(kinds)
 
 
