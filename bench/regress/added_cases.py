@@ -22,4 +22,5 @@ ADDED_CASES = (
     " under crash:leader+crash-at:any,nth=1,node=3 n=9",
     " under crash:leader+crash-at:any,nth=1,node=3 with topology=complete n=7",
     " under duplicate:0.9 n=5",
+    " idle n=3",
 )

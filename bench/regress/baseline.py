@@ -19,6 +19,7 @@ from bench._support.shell_commands import format_command
 from bench._support.text_files import check_nesting, explain_json, explain_unreadable, read_text
 from bench.errors import BadInputError
 from bench.regress.exact_cases import WorstFound
+from bench.regress.idle_trials import IDLE_CASE, IdleCounts
 from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import CountSample, Mean, count_messages, is_message_type
@@ -39,9 +40,9 @@ class Identity(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_f
     added_cases: Annotated[int, msgspec.Meta(ge=0)] = 0  # how many `ADDED_CASES` that version had
 
 
-# An exact message count, the means of a sampled case, a worst case, the identity of an algorithm,
-# the reason why its counts rose, or a line of the table
-Entry = int | CountSample | WorstFound | Identity | str
+# An exact message count, the means of a sampled case, a worst case, the idle case, the identity of
+# an algorithm, the reason why its counts rose, or a line of the table
+Entry = int | CountSample | WorstFound | IdleCounts | Identity | str
 ExactCount = Annotated[int, msgspec.Meta(ge=0)]
 REASON_SUFFIX = " rose because"  # ends the key of an entry that holds a reason
 IDENTITY_SUFFIX = " is"
@@ -52,7 +53,7 @@ CASE_NAME = re.compile(
     r"(.+?)"
     r"(?:\[[^\]]*\])*"
     r"(?: (?:all|one|some|strongest-dead|leader-crash|best|worst|mean|heartbeats|on|"
-    r"within|return|under|(?:rolling|slow):\S+) .*)"
+    r"idle|within|return|under|(?:rolling|slow):\S+) .*)"
 )
 # A bare algorithm label, which may name a class in a file
 LABEL = re.compile(r"(.*?\.py:\w+|[^ \[]+)")
@@ -186,6 +187,8 @@ def decode_entry(case: str, data: msgspec.Raw | str) -> Entry:
             worst = msgspec.json.decode(data, type=WorstFound, strict=False)
             worst.election.validate(n=int(name.rpartition("=")[2]))
             return worst
+        if name == IDLE_CASE:
+            return msgspec.json.decode(data, type=IdleCounts, strict=False)
         if " under " not in name:
             return msgspec.json.decode(data, type=ExactCount, strict=False)
         parse_case_name(label, name)
@@ -288,7 +291,7 @@ def count_entry(entry: Entry) -> int:
     match entry:
         case int():
             return entry
-        case WorstFound():
+        case WorstFound() | IdleCounts():
             return entry.messages
         case CountSample():
             return count_messages(entry)

@@ -12,7 +12,8 @@ from bench.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.baseline import TABLE_MARK, Entry, algorithm_label, count_entry
 from bench.regress.case_result import CaseResult
 from bench.regress.exact_cases import WorstFound
-from bench.regress.exact_checks import COUNTED_PERIODS, HEARTBEATS_CASE
+from bench.regress.exact_checks import HEARTBEATS_CASE
+from bench.regress.idle_trials import COUNTED_PERIODS
 from bench.regress.judge import judge_case
 from bench.regress.measurements import ExactMeasurement, Measurement, Trials
 from bench.regress.sampled.cases import SAMPLED_DELTA, parse_case_name

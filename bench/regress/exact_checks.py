@@ -38,12 +38,22 @@ from bench.regress.exact_cases import (
     make_case_scenario,
     make_cases,
 )
-from bench.regress.measurements import ExactMeasurement
+from bench.regress.idle_trials import (
+    COUNTED_PERIODS,
+    IDLE_CASE,
+    IDLE_NODES,
+    IDLE_PERIODS,
+    count_heartbeats,
+    count_idle,
+    measure_settling,
+    prolong,
+)
+from bench.regress.measurements import ExactMeasurement, HeartbeatMeasurement, IdleMeasurement
 from bench.regress.sampled.cases import SampledCase, format_case_parameters
 from bench.regress.sampled.mean_comparison import format_apart
 from bench.regress.sampled.new_samples import MAX_ENDLESS_TRIALS
 from bench.trial.execution_record import COMPLETE, Execution, StopReason, TrialVerdict
-from bench.trial.faults.parser import Fault, parse_joined
+from bench.trial.faults.parser import Fault
 from bench.trial.judge_election import compute_outcome, name_violation
 from bench.trial.scenario import Scenario, find_algorithm, trial_seed
 
@@ -55,8 +65,6 @@ BOUND_TRIALS = 20
 BOUND_SIZES = (5, 12)  # nodes, for heartbeats and bounds
 FORMULA_SIZES = (4, 6, 7)  # more nodes, so that a formula for the heartbeats can be found
 LEASE_SIZES = (3, 7)  # among more nodes, the first successor stands sooner
-SETTLING_PERIODS = 100.53  # no round number, at which rounding would decide if a message counts
-COUNTED_PERIODS = 10
 ENDLESS = "do not terminate"
 HEARTBEATS_CASE = " heartbeats"  # its name, without parameters and size
 
@@ -93,7 +101,7 @@ def check_cases(algorithm: str) -> Iterator[tuple[ExactMeasurement, Scenario | N
             yield check_case(name, scenario), on_processes
     yield from check_recovery(algorithm)
     yield from check_detection(algorithm)
-    checks = [check_heartbeats, check_bounds]
+    checks = [check_heartbeats, check_idle, check_bounds]
     if has_election:
         checks.append(check_mean)
     for check in checks:
@@ -178,29 +186,53 @@ def check_heartbeats(algorithm: str) -> Iterator[ExactMeasurement]:
     cases += [({}, n) for n in FORMULA_SIZES]
     for parameters, n in cases:
         scenario = make_case_scenario(algorithm, n, parameters=parameters, latency="500us")
-        # Both trials settle, and differ only in how long they go on
-        before = count_heartbeats(scenario, SETTLING_PERIODS)
-        found = count_heartbeats(scenario, SETTLING_PERIODS + COUNTED_PERIODS) - before
+        found, is_late = count_heartbeats(scenario)
         name = f"{format_case_parameters(parameters)}{HEARTBEATS_CASE} n={n}"
-        measured = ExactMeasurement(name=name, messages=found, proven=pulse.claims_messages)
+        measured = HeartbeatMeasurement(
+            name=name,
+            messages=found,
+            proven=pulse.claims_messages,
+            scenario=scenario,
+            is_late=is_late,
+        )
         expected = COUNTED_PERIODS * pulse.messages(arrangement_of(scenario))
         if pulse.claims_messages and found != expected:
             yield replace(measured, wrong=[f"{found} in ten periods, {expected} by the theorem"])
         elif found:
             yield measured
         else:
-            lapse = f"no heartbeats flow after {SETTLING_PERIODS:.0f} periods"
-            yield replace(measured, messages=None, lapse=lapse)
+            yield replace(measured, messages=None, lapse="no heartbeats flow under a stable leader")
         if not found:
             return  # no leader became stable within the limits, and more sizes would take as long
 
 
-def count_heartbeats(scenario: Scenario, periods: float) -> int:
-    """Count all messages of a trial that lasts for `periods` heartbeat periods."""
-    assert scenario.own_heartbeat is not None
-    rest = parse_joined(f"none:for={periods * scenario.own_heartbeat.period * 1e6:.0f}us")
-    lasting = replace(scenario, faults=rest, limit=10 * RUNAWAY_EVENTS)
-    return sum(CheckedSimulator().run(lasting).sent.values())
+def check_idle(algorithm: str) -> Iterator[ExactMeasurement]:
+    """Count what a cluster with heartbeats sends in a long time after its first election."""
+    model = find_algorithm(algorithm).model
+    if model.pulse is None:
+        return
+    first = make_case_scenario(algorithm, IDLE_NODES, latency="500us")
+    scenario = prolong(first, "observe", IDLE_PERIODS)
+    measured = IdleMeasurement(name=IDLE_CASE, messages=None, proven=False, scenario=scenario)
+    if measure_settling(first) is None:
+        yield replace(measured, lapse="no leader becomes stable")
+        return
+    execution = CheckedSimulator().run(scenario)
+    during = f"in {IDLE_PERIODS:,} heartbeat periods in which nothing fails"
+    wrong = list[str]()
+    if execution.monitor.violations:
+        wrong.append(f"safety violation {during}: {name_violation(model.safety == 'lease')}")
+    if failure := describe_failure(execution, scenario):
+        wrong.append(f"{during}, elections {failure}")
+    idle = count_idle(execution)
+    yield replace(
+        measured,
+        messages=idle.messages,
+        idle=idle,
+        wrong=wrong,
+        rerun=replay_command(scenario, "simulate"),
+        is_stopped=execution.stop not in COMPLETE,
+    )
 
 
 def check_mean(algorithm: str) -> Iterator[ExactMeasurement]:

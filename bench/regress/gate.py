@@ -20,6 +20,7 @@ from bench.regress.baseline import (
 from bench.regress.case_result import CaseResult
 from bench.regress.complexity_limits import Budget, check_scaling
 from bench.regress.exact_checks import HEARTBEATS_CASE, check_cases, check_lease
+from bench.regress.idle_baseline import add_baseline
 from bench.regress.judge import judge_case, withhold_praise
 from bench.regress.measurements import ExactMeasurement, GoneCase, LeftOutCase, WorstMeasurement
 from bench.regress.sampled.known_failures import FAULT_FREE, FAULTY
@@ -135,7 +136,7 @@ def compare_cases(
         if measured.wrong and not update and not stored.would_have_run(measured.name):
             measured = replace(measured, is_new_check=True)
         result = compare_case(measured, stored)
-        if result.violation or not has_lapsed:
+        if result.violation or result.left_out or not has_lapsed:
             yield result, scenario
 
 
@@ -146,15 +147,16 @@ def compare_case(measured: ExactMeasurement | WorstMeasurement, stored: StoredCa
     if isinstance(measured, WorstMeasurement):
         return judge_case(measured)
     # An election that succeeded in the baseline still has to
-    if measured.is_outside_model and name not in stored.names:
-        reason = measured.wrong[0]
+    if measured.left_out and name not in stored.names:
+        reason = measured.left_out
         return judge_case(
             LeftOutCase(name=measured.name, algorithm=stored.algorithm, reason=reason)
         )
     if measured.varies or name not in stored.names:
         return judge_case(measured)
     before = stored.counts.get(name)
-    return judge_case(replace(measured, before=before, not_compared=stored.not_compared.get(name)))
+    measured = replace(measured, before=before, not_compared=stored.not_compared.get(name))
+    return judge_case(add_baseline(measured, stored))
 
 
 # -- cases that only the baseline has ------------------------------------------------------------

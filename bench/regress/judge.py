@@ -6,9 +6,11 @@ from typing import assert_never
 from msgspec.structs import replace
 
 from bench.regress.case_result import CaseResult, Count, Move, Status, Violation
+from bench.regress.idle_baseline import describe_idle_move, is_noise
 from bench.regress.measurements import (
     ExactMeasurement,
     GoneCase,
+    IdleMeasurement,
     LeftOutCase,
     Measurement,
     SampledMeasurement,
@@ -109,12 +111,18 @@ def _find_exact_violation(measured: ExactMeasurement) -> Violation | None:
 
 def _compare_exact(measured: ExactMeasurement) -> CaseResult:
     count = Count(measured.messages, measured.before, is_stopped=measured.is_stopped)
-    rise = _compute_rise(count)
-    if rise > 0:
+    rise = 0 if is_noise(measured) else _compute_rise(count)
+    move = replace(_describe_rise(count, rise), increase=measured.increase)
+    if isinstance(measured, IdleMeasurement) and not count.is_stopped:
+        move = describe_idle_move(measured)
+    if not move.reasons and _compute_rise(count):
+        count = replace(count, remark=NOISE)
+
+    if move.is_rise:
         status = Status.WORSE
     elif measured.stall:
         status = Status.INVALID
-    elif rise < 0:
+    elif move.reasons and not count.is_stopped:
         status = Status.BETTER
     elif measured.not_compared:
         status = Status.NOT_COMPARED
@@ -122,7 +130,6 @@ def _compare_exact(measured: ExactMeasurement) -> CaseResult:
         status = Status.UNCHANGED
     else:
         status = Status.WITHIN_LIMITS if measured.varies else Status.NEW
-    move = replace(_describe_rise(count, rise), increase=measured.increase)
     return CaseResult(
         measured, status, count, move, invalid=measured.stall, not_compared=measured.not_compared
     )

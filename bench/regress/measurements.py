@@ -9,11 +9,13 @@ from collections import Counter
 import msgspec
 
 from bench.regress.exact_cases import Increase, WorstFound
+from bench.regress.idle_trials import IdleCounts
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.known_failures import KnownFailures
 from bench.regress.sampled.new_samples import LeftOut
 from bench.regress.sampled.samples import CountSample
 from bench.regress.sampled_checks import Comparison
+from bench.trial.scenario import Scenario
 
 
 class NamedCase(msgspec.Struct, frozen=True, kw_only=True):
@@ -52,6 +54,36 @@ class ExactMeasurement(NamedCase, frozen=True, kw_only=True):
     counts: Counter[str] = msgspec.field(default_factory=Counter)
     stall: str | None = None  # why real processes could not confirm the count
     is_outside_model: bool = False  # whether it is `wrong` for want of what the suite withheld
+
+    @property
+    def left_out(self) -> str | None:
+        """Return why a baseline that lacks the case cannot get it, if the user should know."""
+        return self.wrong[0] if self.is_outside_model else None
+
+
+class StableMeasurement(ExactMeasurement, frozen=True, kw_only=True):
+    """A count under a stable leader, which random timers may move."""
+
+    scenario: Scenario
+
+    @property
+    def left_out(self) -> str | None:
+        return self.lapse
+
+
+class HeartbeatMeasurement(StableMeasurement, frozen=True, kw_only=True):
+    """The messages of ten heartbeat periods."""
+
+    is_late: bool = False  # whether the gate had to wait for a stable leader
+    others: tuple[int, ...] = ()  # with other seeds, if the count differs from the baseline's
+
+
+class IdleMeasurement(StableMeasurement, frozen=True, kw_only=True):
+    """A long trial in which nothing fails. Its `messages` are those beside the heartbeats."""
+
+    idle: IdleCounts | None = None  # None if it has a `lapse`
+    idle_before: IdleCounts | None = None  # in the baseline
+    others: tuple[IdleCounts, ...] = ()  # with other seeds, if the two differ
 
 
 class WorstMeasurement(NamedCase, frozen=True, kw_only=True):

@@ -10,9 +10,11 @@ from bench.regress.baseline import Entry
 from bench.regress.case_result import CaseResult, Status
 from bench.regress.failure_record import list_seen
 from bench.regress.gate import run_phase
+from bench.regress.idle_trials import IdleCounts
 from bench.regress.judge import judge_case
 from bench.regress.measurements import (
     ExactMeasurement,
+    IdleMeasurement,
     SampledMeasurement,
     Trials,
     WorstMeasurement,
@@ -79,6 +81,8 @@ def collect_entries(results: Iterable[CaseResult]) -> dict[str, Entry]:
         match result.measured:
             case WorstMeasurement(worst=worst):
                 entries[result.name] = worst
+            case IdleMeasurement(idle=IdleCounts() as idle):
+                entries[result.name] = idle
             case ExactMeasurement(messages=int(messages), varies=False, lapse=None):
                 entries[result.name] = messages
     return entries

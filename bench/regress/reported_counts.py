@@ -3,7 +3,8 @@
 from bench._support.plural import pluralize
 from bench.regress.case_result import CaseResult
 from bench.regress.election_table import name_window
-from bench.regress.exact_checks import COUNTED_PERIODS, HEARTBEATS_CASE
+from bench.regress.exact_checks import HEARTBEATS_CASE
+from bench.regress.idle_trials import COUNTED_PERIODS, IDLE_CASE, IDLE_PERIODS
 from bench.regress.sampled.mean_comparison import format_count, format_fraction
 from bench.regress.sampled.samples import CountSample
 
@@ -41,6 +42,8 @@ def explain_count(result: CaseResult) -> str | None:
         notes += _describe_mean(result, result.count.sample)
     elif f"{HEARTBEATS_CASE} n=" in result.name:
         notes.append(f"in {COUNTED_PERIODS} periods")
+    elif result.name.endswith(IDLE_CASE):
+        notes.append(f"beside the heartbeats of {IDLE_PERIODS:,} periods")
     has_number = result.count.is_stopped or current_count(result) is not None
     if result.count.remark and has_number and result.count.now != baseline_count(result):
         notes.append(result.count.remark)

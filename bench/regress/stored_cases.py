@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from bench.regress.added_cases import ADDED_CASES
 from bench.regress.baseline import Entry, Identity, algorithm_label, identity_of
 from bench.regress.exact_cases import WorstFound
+from bench.regress.idle_trials import IDLE_CASE, IdleCounts
 from bench.regress.sampled.cases import (
     HEARTBEATS,
     SampledCase,
@@ -48,6 +49,7 @@ class StoredCases(NamedTuple):
     worst: dict[str, WorstFound]
     samples: dict[SampledCase, CountSample]  # the smallest first
     failures: KnownFailures
+    idle: IdleCounts | None
 
     def would_have_run(self, name: str) -> bool:
         """Return whether the release that wrote the entries would run a case of any kind today.
@@ -83,8 +85,11 @@ def read_cases(algorithm: str, label: str, known: Mapping[str, Entry]) -> Stored
     repeatable = list_samples(algorithm, own, identity.schema)
     samples = dict(sorted(repeatable, key=lambda pair: pair[0].n))
     failures = read_known_failures(identity, samples)
+    found = own.get(IDLE_CASE)
+    idle = found if isinstance(found, IdleCounts) else None
+    names = frozenset(own)
     return StoredCases(
-        algorithm, label, frozenset(own), identity, counts, not_compared, worst, samples, failures
+        algorithm, label, names, identity, counts, not_compared, worst, samples, failures, idle
     )
 
 

@@ -10,6 +10,7 @@ from bench.regress.added_cases import ADDED_CASES
 from bench.regress.baseline import Identity, algorithm_label, read_baseline
 from bench.regress.baseline_identity import identify
 from bench.regress.exact_cases import make_cases
+from bench.regress.exact_checks import check_idle
 from bench.regress.sampled.grid import list_cases
 from bench.regress.stored_cases import read_cases
 from tests import ROOT
@@ -30,6 +31,7 @@ def would_have_run(known, case):
 def test_every_case_since_0_9_is_listed_as_added(algorithm, monkeypatch):
     monkeypatch.chdir(ROOT)
     today = {case.name for case in list_cases(algorithm)} | dict(make_cases(algorithm)).keys()
+    today |= {case.name for case in check_idle(algorithm)}
     excused = {name for name in today if not would_have_run(WRITTEN_BY_0_9, f"mine{name}")}
     hint = "append a new case to ADDED_CASES in bench/regress/added_cases.py"
     assert excused == today - set(CASES_OF_0_9[algorithm]), hint

@@ -11,6 +11,8 @@ from msgspec.structs import replace
 from bench.regress import gate, renewal
 from bench.regress.baseline import Identity, read_baseline, write_baseline
 from bench.regress.exact_checks import check_heartbeats, check_recovery
+from bench.regress.judge import judge_case
+from bench.regress.sampled import new_samples
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.new_samples import OUTSIDE_MODEL, LeftOut, sample_new_case
 from bench.regress.sampled.samples import UNFINISHED, count_messages, make_sample
@@ -150,7 +152,8 @@ def test_an_exact_case_that_loses_its_count_is_broken(tmp_path, source, edit, ch
 
     (result,) = compare({"mine return n=4": 1, "mine heartbeats n=5": 1})
     assert (result.status, reason in result.wrong[0]) == ("broken", True)
-    assert compare({}) == [], "it is no case unless the baseline has it"
+    told = ["left out"] if check is check_heartbeats else []
+    assert [it.status for it in compare({})] == told, "it is no case unless the baseline has it"
 
 
 @pytest.mark.parametrize(("scope", "statuses"), [("under a fault", []), ("[victory=wait] under a fault", ["broken"])])
@@ -199,6 +202,21 @@ def test_an_update_does_not_drop_a_case_in_silence(regress, monkeypatch):
     assert f"WORSE {CASE}: it can no longer be measured: no election ends with one leader" in said
     code, said = regress(update=True, because="so")
     assert (code, "1 dropped" in said) == (0, True)
+
+
+def test_three_endless_trials_end_only_a_new_case(monkeypatch):
+    endless, elected = {"failed": 1, UNFINISHED: 0}, {"failed": 0, "Ask": 5}
+    monkeypatch.setattr(new_samples, "count_trial", lambda case, rep: endless if rep < 17 else elected)
+    case = SampledCase("ring", 3, "none")
+    assert isinstance(sample_new_case(case), LeftOut)
+    assert sample_new_case(case, is_gated=True).unfinished == 17
+
+
+@pytest.mark.parametrize(("failed", "status"), [(28, "unchanged"), (15, "worse")])
+def test_a_case_that_mostly_failed_may_fail_in_all_trials_by_chance(failed, status):
+    sample = make_sample([{"failed": 1}] * failed, [{"failed": 0}] * (30 - failed))
+    measured = compare_sampled_case("ring", SampledCase("ring", 6, "none"), sample, sample, 5).measured
+    assert judge_case(replace(measured, renewed=LeftOut("no election ends"))).status == status
 
 
 def test_outside_the_model_a_case_is_gated_if_it_rarely_fails_or_was_gated():

@@ -1,0 +1,103 @@
+"""Compare the counts under a stable leader with the baseline's, and tell a change from noise.
+
+Random timers can make such a count vary, and a baseline holds only one trial. So a count that
+differs from the baseline's is measured again with other seeds, whose spread says what is noise.
+"""
+
+from collections.abc import Sequence
+from statistics import fmean, stdev
+
+from msgspec.structs import replace
+
+from bench._support.plural import pluralize
+from bench.oracle.checked_simulation import CheckedSimulator
+from bench.regress.case_result import Move
+from bench.regress.idle_trials import IDLE_CASE, IDLE_PERIODS, count_heartbeats, count_idle
+from bench.regress.measurements import ExactMeasurement, HeartbeatMeasurement, IdleMeasurement
+from bench.regress.stored_cases import StoredCases
+from bench.trial.scenario import Scenario, trial_seed
+
+OTHER_SEEDS = 20
+# With normal noise, one trial is so far below the mean of 20 others in one of 19,000 comparisons
+NOISE_DEVIATIONS = 5
+EDGE_PERIODS = 2  # by which the ends of the idle trial may move against a regular message
+COUNTED_EARLY = "the baseline's release counted before the leader was stable"
+
+
+def add_baseline(measured: ExactMeasurement, stored: StoredCases) -> ExactMeasurement:
+    """Return a measurement with what its comparison needs, if it is one under a stable leader."""
+    if isinstance(measured, IdleMeasurement) and stored.idle:
+        measured = replace(measured, before=stored.idle.messages, idle_before=stored.idle)
+        if measured.lapse or measured.wrong or measured.idle == stored.idle:
+            return measured
+        executions = map(CheckedSimulator().run, _reseed(measured.scenario))
+        return replace(measured, others=tuple(map(count_idle, executions)))
+    if isinstance(measured, HeartbeatMeasurement) and measured.messages != measured.before:
+        if measured.before is None or measured.lapse or measured.proven:
+            return measured
+        # The release that added the idle case was the first to wait
+        if measured.is_late and not stored.would_have_run(IDLE_CASE):
+            return replace(measured, before=None, not_compared=COUNTED_EARLY)
+        others = (count_heartbeats(it).messages for it in _reseed(measured.scenario))
+        return replace(measured, others=tuple(others))
+    return measured
+
+
+def is_noise(measured: ExactMeasurement) -> bool:
+    """Return whether random timers explain how ten periods differ from the baseline's."""
+    if not isinstance(measured, HeartbeatMeasurement) or not measured.others:
+        return False
+    assert measured.before is not None
+    assert measured.messages is not None
+    return not _has_moved(measured.before, measured.messages, measured.others)
+
+
+def describe_idle_move(measured: IdleMeasurement) -> Move:
+    """Describe what an idle cluster sends more of than in the baseline, or else less of."""
+    before, now = measured.idle_before, measured.idle
+    if before is None or now is None or not measured.others:
+        return Move()
+    edges = EDGE_PERIODS / IDLE_PERIODS
+    moves = list[Move]()
+
+    # If there are elections, one more may fall into the trial
+    slack = before.messages * (1 / before.elections if before.elections else edges)
+    if _has_moved(before.messages, now.messages, [it.messages for it in measured.others], slack):
+        sent = f"{before.messages:,} -> {now.messages:,} messages beside the heartbeats"
+        moves.append(Move([sent], is_rise=now.messages > before.messages))
+
+    # Heartbeats may pause during an election, so a quicker one would seem to add some
+    slack = before.heartbeats * edges
+    counts = [it.heartbeats for it in measured.others]
+    if not before.elections and _has_moved(before.heartbeats, now.heartbeats, counts, slack):
+        sent = f"{before.heartbeats:,} -> {now.heartbeats:,} heartbeats"
+        moves.append(Move([sent], is_rise=now.heartbeats > before.heartbeats))
+
+    if not moves:
+        return Move()
+    move = max(moves, key=lambda it: it.is_rise)
+    seen = f"in {IDLE_PERIODS:,} heartbeat periods without a fault"
+    if now.elections or before.elections:
+        held = f"{pluralize(now.elections, 'election')} ({before.elections or 'none'} before)"
+        seen = f"an idle cluster held {held} {seen}"
+    return replace(move, reasons=[f"{seen}: {move.reasons[0]}"])
+
+
+def _reseed(scenario: Scenario) -> list[Scenario]:
+    """Return the same trial with other random numbers."""
+    seeds = (trial_seed(scenario.seed, scenario.n, rep) for rep in range(OTHER_SEEDS))
+    return [replace(scenario, seed=seed) for seed in seeds]
+
+
+def _has_moved(before: int, now: float, others: Sequence[int], slack: float = 0) -> bool:
+    """Return whether the counts with other seeds confirm a move of more than `slack` messages."""
+    # However widely a count is spread, it was not likely to be 0 if no seed gives that
+    if before == 0 and min(now, *others) > 0:
+        return True
+    # Nor need a count be beyond its slack to have ended for good
+    if before > 0 and max(now, *others) == 0:
+        return True
+    shift = fmean(others) - before
+    if shift * (now - before) <= 0:
+        return False
+    return abs(shift) > slack + NOISE_DEVIATIONS * stdev(others)

@@ -1,0 +1,75 @@
+"""Count what an algorithm with its own heartbeats sends while nothing fails."""
+
+from typing import Annotated, NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from algorithms.model import Periodic
+from bench.oracle.checked_simulation import RUNAWAY_EVENTS, CheckedSimulator
+from bench.trial.execution_record import Execution, StopReason
+from bench.trial.faults.parser import parse_joined
+from bench.trial.scenario import Scenario
+
+SETTLING_PERIODS = 100.53  # no round number, at which rounding would decide if a message counts
+COUNTED_PERIODS = 10
+IDLE_PERIODS = 1000
+IDLE_NODES = 3
+IDLE_CASE = f" idle n={IDLE_NODES}"
+MAX_EVENTS = 10 * RUNAWAY_EVENTS
+
+Count = Annotated[int, msgspec.Meta(ge=0, le=10**15)]
+
+
+class IdleCounts(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """What a cluster did in `IDLE_PERIODS` after it had settled."""
+
+    messages: Count  # without heartbeats
+    heartbeats: Count
+    elections: Count  # how often a node became the leader
+
+
+class Heartbeats(NamedTuple):
+    """The messages of `COUNTED_PERIODS` under a stable leader."""
+
+    messages: int  # 0 if no leader became stable
+    is_late: bool = False  # whether the leader became stable only after `SETTLING_PERIODS`
+
+
+def prolong(scenario: Scenario, fault: str, periods: float) -> Scenario:
+    """Let a trial go on for some periods: from its start (`none`), or once settled (`observe`)."""
+    assert scenario.own_heartbeat is not None
+    duration = periods * scenario.own_heartbeat.period
+    faults = parse_joined(f"{fault}:for={duration * 1e6:.0f}us")
+    return replace(scenario, faults=faults, horizon=scenario.horizon + duration, limit=MAX_EVENTS)
+
+
+def measure_settling(scenario: Scenario) -> float | None:
+    """Return after how many periods the first leader is stable, or None if none ever is."""
+    assert scenario.own_heartbeat is not None
+    execution = CheckedSimulator().run(replace(scenario, limit=MAX_EVENTS))
+    if execution.stop != StopReason.SETTLED:
+        return None
+    return (execution.counted_until - execution.counted_from) / 1e9 / scenario.own_heartbeat.period
+
+
+def count_heartbeats(scenario: Scenario) -> Heartbeats:
+    """Count the messages of `COUNTED_PERIODS`, long after the first election."""
+    settling = measure_settling(scenario)
+    if settling is None:
+        return Heartbeats(0)
+    is_late = settling > SETTLING_PERIODS
+
+    def count(periods: float) -> int:
+        lasting = prolong(scenario, "observe" if is_late else "none", periods)
+        return sum(CheckedSimulator().run(lasting).sent.values())
+
+    # The two trials differ only in how long they go on
+    messages = count(SETTLING_PERIODS + COUNTED_PERIODS) - count(SETTLING_PERIODS)
+    return Heartbeats(messages, is_late)
+
+
+def count_idle(execution: Execution) -> IdleCounts:
+    heartbeats = sum(sent for kind, sent in execution.sent.items() if issubclass(kind, Periodic))
+    elections = sum(it.begin > execution.began for it in execution.monitor.intervals)
+    return IdleCounts(sum(execution.sent.values()) - heartbeats, heartbeats, elections)
