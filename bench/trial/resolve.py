@@ -75,7 +75,7 @@ def find_algorithm(name: str) -> type[Node]:
             raise ValueError(f"{name} is a program, and {NEEDS_FORK}; name a file.py:Class")
         unfit = explain_format(name)
         raise ValueError(unfit or f"no algorithm {name!r}; {suggest_algorithm(name)}")
-    written = prepare_class(name)
+    written: type = prepare_class(name)
     return _derive_variant(written, select_variant(written, {}))
 
 
@@ -103,7 +103,8 @@ def find_variant(name: str, texts: Mapping[str, str]) -> type[Node]:
     variant = select_variant(node_class, texts)
     if variant is select_variant(node_class, {}):
         return node_class
-    return _derive_variant(getattr(node_class, "_as_written", node_class), variant)
+    written: type = getattr(node_class, "_as_written", node_class)
+    return _derive_variant(written, variant)
 
 
 @cache
