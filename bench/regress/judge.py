@@ -6,9 +6,11 @@ from typing import assert_never
 from msgspec.structs import replace
 
 from bench.regress.case_result import CaseResult, Count, Move, Status, Violation
+from bench.regress.idle_baseline import describe_idle_move, is_noise
 from bench.regress.measurements import (
     ExactMeasurement,
     GoneCase,
+    IdleMeasurement,
     LeftOutCase,
     Measurement,
     SampledMeasurement,
@@ -20,7 +22,7 @@ from bench.regress.sampled.cases import list_periodic_kinds
 from bench.regress.sampled.defects import describe_defect, find_rerun
 from bench.regress.sampled.mean_comparison import format_percent_change
 from bench.regress.sampled.message_attribution import SAFETY_VIOLATION
-from bench.regress.sampled.new_samples import LeftOut
+from bench.regress.sampled.new_samples import LeftOut, could_all_fail
 from bench.regress.sampled.paired_comparison import Direction
 from bench.regress.sampled.samples import Measure
 from bench.regress.sampled.traffic import count_shown
@@ -112,12 +114,18 @@ def _find_exact_violation(measured: ExactMeasurement) -> Violation | None:
 
 def _compare_exact(measured: ExactMeasurement) -> CaseResult:
     count = Count(measured.messages, measured.before, is_stopped=measured.is_stopped)
-    rise = _compute_rise(count)
-    if rise > 0:
+    rise = 0 if is_noise(measured) else _compute_rise(count)
+    move = replace(_describe_rise(count, rise), increase=measured.increase)
+    if isinstance(measured, IdleMeasurement) and not count.is_stopped:
+        move = describe_idle_move(measured)
+    if not move.reasons and _compute_rise(count):
+        count = replace(count, remark=NOISE)
+
+    if move.is_rise:
         status = Status.WORSE
     elif measured.stall:
         status = Status.INVALID
-    elif rise < 0:
+    elif move.reasons and not count.is_stopped:
         status = Status.BETTER
     elif measured.not_compared:
         status = Status.NOT_COMPARED
@@ -125,7 +133,6 @@ def _compare_exact(measured: ExactMeasurement) -> CaseResult:
         status = Status.UNCHANGED
     else:
         status = Status.WITHIN_LIMITS if measured.varies else Status.NEW
-    move = replace(_describe_rise(count, rise), increase=measured.increase)
     return CaseResult(
         measured, status, count, move, invalid=measured.stall, not_compared=measured.not_compared
     )
@@ -201,7 +208,7 @@ def _compare_sampled(measured: SampledMeasurement, is_slower: bool) -> CaseResul
         move = _describe_move(compared, is_slower)
         count = _make_count(compared, _explain_difference(measured, compared, is_slower))
     left_out = measured.renewed.reason if isinstance(measured.renewed, LeftOut) else None
-    if left_out and not move.is_rise:
+    if left_out and not move.is_rise and not could_all_fail(compared.before):
         lost = f"it can no longer be measured: {left_out}"
         move = Move([lost], is_rise=True, measure=Measure.FAILED)
 
