@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from bench.regress.baseline import algorithm_label
 from bench.regress.case_result import CaseResult
-from bench.regress.election_table import read_measure
+from bench.regress.election_table import read_both
 from bench.regress.sampled.mean_comparison import MeanChange
 from bench.regress.sampled.samples import Measure
 
@@ -63,6 +63,5 @@ def compare_traffic(result: CaseResult) -> MeanChange | None:
         return None
     before, now = count.before, count.now
     if measure != Measure.MESSAGES:
-        before = read_measure(result, result.sample_before)
-        now = read_measure(result, count.sample)
+        before, now = read_both(result)
     return None if before is None or now is None else MeanChange(measure, before, now)

@@ -11,7 +11,7 @@ from bench.regress.exact_cases import WorstFound
 from bench.regress.exact_checks import HEARTBEATS_CASE
 from bench.regress.idle_trials import COUNTED_PERIODS
 from bench.regress.judge import judge_case
-from bench.regress.measurements import ExactMeasurement, Measurement, Trials
+from bench.regress.measurements import ExactMeasurement, IdleMeasurement, Measurement, Trials
 from bench.regress.sampled.cases import SAMPLED_DELTA, parse_case_name
 from bench.regress.sampled.grid import SERIES_SIZES
 from bench.regress.sampled.mean_comparison import format_apart, format_fraction, format_percent
@@ -137,11 +137,7 @@ def make_case_row(case: CaseResult, election: str) -> Row:
     only_heartbeats = sends_only_heartbeats(find_algorithm(case.algorithm))
     if case.count.sample and (only_heartbeats or measure in HEARTBEAT_MEASURES):
         election += f", {name_window(case.count.sample)}"
-    if measure == Measure.MESSAGES:
-        before, now = count_both(case)
-    else:
-        before = read_measure(case, case.sample_before)
-        now = read_measure(case, case.count.sample)
+    before, now = count_both(case) if measure == Measure.MESSAGES else read_both(case)
     row = Row(election, case, measure, *format_both(measure, before, now))
     if case.count.is_stopped:
         return row._replace(now=f"stopped at {row.now}")
@@ -158,6 +154,14 @@ def format_both(measure: Measure, before: float | None, now: float | None) -> tu
     if measure == Measure.FAILED:
         return format_apart(before, now, format_fraction, decimals=0)
     return format_apart(before, now, format_mean, decimals=1)
+
+
+def read_both(case: CaseResult) -> tuple[float | None, float | None]:
+    """Return the measure that has moved, if that is not the messages: in the baseline, and now."""
+    measured = case.measured
+    if isinstance(measured, IdleMeasurement) and measured.idle_before and measured.idle:
+        return measured.idle_before.heartbeats, measured.idle.heartbeats
+    return read_measure(case, case.sample_before), read_measure(case, case.count.sample)
 
 
 def read_measure(case: CaseResult, sample: CountSample | None) -> float | None:

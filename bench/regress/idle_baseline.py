@@ -14,6 +14,7 @@ from bench.oracle.checked_simulation import CheckedSimulator
 from bench.regress.case_result import Move
 from bench.regress.idle_trials import IDLE_CASE, IDLE_PERIODS, count_heartbeats, count_idle
 from bench.regress.measurements import ExactMeasurement, HeartbeatMeasurement, IdleMeasurement
+from bench.regress.sampled.samples import Measure
 from bench.regress.stored_cases import StoredCases
 from bench.trial.scenario import Scenario, trial_seed
 
@@ -71,7 +72,8 @@ def describe_idle_move(measured: IdleMeasurement) -> Move:
     counts = [it.heartbeats for it in measured.others]
     if not before.elections and _has_moved(before.heartbeats, now.heartbeats, counts, slack):
         sent = f"{before.heartbeats:,} -> {now.heartbeats:,} heartbeats"
-        moves.append(Move([sent], is_rise=now.heartbeats > before.heartbeats))
+        is_rise = now.heartbeats > before.heartbeats
+        moves.append(Move([sent], is_rise, Measure.HEARTBEATS))
 
     if not moves:
         return Move()

@@ -119,7 +119,7 @@ def _compare_exact(measured: ExactMeasurement) -> CaseResult:
     if isinstance(measured, IdleMeasurement) and not count.is_stopped:
         move = describe_idle_move(measured)
     if not move.reasons and _compute_rise(count):
-        count = replace(count, remark=NOISE)
+        count = replace(count, remark=CHANCE)
 
     if move.is_rise:
         status = Status.WORSE

@@ -17,7 +17,9 @@ from bench.regress.election_table import (
     make_case_row,
     name_without_size,
 )
+from bench.regress.idle_trials import IDLE_PERIODS
 from bench.regress.judge import CHANCE, SLOWER_ELSEWHERE
+from bench.regress.measurements import IdleMeasurement
 from bench.regress.sampled.case_group import CaseGroup, sum_up
 from bench.regress.sampled.mean_comparison import format_percent
 from bench.regress.sampled.paired_comparison import Direction, has_moved, tally_trials
@@ -182,5 +184,7 @@ def name_status(case: CaseResult) -> str:
 
 
 def name_election(case: CaseResult) -> str:
+    if isinstance(case.measured, IdleMeasurement):
+        return f"idle for {IDLE_PERIODS:,} periods"
     name = name_without_size(case)
     return ELECTIONS.get(name, name.strip())

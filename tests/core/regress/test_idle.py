@@ -1,5 +1,7 @@
 """The gate counts what a cluster with heartbeats sends under a stable leader, and tells a change from noise."""
 
+import re
+
 import pytest
 from msgspec.structs import replace
 
@@ -124,3 +126,9 @@ def test_an_earlier_release_counted_fewer_periods_of_a_late_leader(regress):
     write_baseline(BASELINE, entries | {"mine.py:Mine is": replace(entries["mine.py:Mine is"], added_cases=0)})
     code, said = regress(*WAITS)
     assert (code, "1 not compared" in said) == (0, True)
+
+
+def test_the_table_shows_the_heartbeats_that_fail_the_idle_case(regress):
+    regress(update=True)
+    _, said = regress(*add_late("self.broadcast(Beat())"))
+    assert re.search(r"idle for 1,000 periods +3 +heartbeats +2,002 +3,\d+ +\+[\d.]+ % +worse", said)
