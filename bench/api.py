@@ -33,6 +33,7 @@ from bench.runs.start_or_resume import start_run
 from bench.runs.storage.python_call import format_call
 from bench.runs.storage.reader import find_run
 from bench.runs.sweep import store_projections, sweep
+from bench.runs.unattributed_waits import settle_clocks
 from bench.services import probe_program
 from bench.trial.loader.name_classes import name_class
 from bench.trial.python_caller import loading_anew
@@ -190,7 +191,7 @@ def run(  # noqa: PLR0913 (the options of the command)
     budget = parse_time_budget(for_, words)
     added = budget.options if budget else {}
     with loading_anew(_list_classes(given["algorithms"])):
-        settings = choose_settings(words | added, profile)
+        settings = settle_clocks(choose_settings(words | added, profile), words)
         started = start_run(settings, expand_home(str(out)), call)
         with closing(started), preserve_global_rng(settings.names):
             finished = sweep(started, settings, lambda missing: None, None, budget)

@@ -156,6 +156,7 @@ def run(  # noqa: PLR0913
     from bench.runs.start_or_resume import resume_run, start_run
     from bench.runs.storage.reader import find_run, read_manifest, read_rows
     from bench.runs.sweep import join_cluster
+    from bench.runs.unattributed_waits import settle_clocks
 
     if mixed and not resume:
         raise BadInputError("--mixed: it needs --resume; add that, or leave it out")
@@ -188,6 +189,8 @@ def run(  # noqa: PLR0913
     if resume:
         opened = resume_run(settings, folder, mixed)
     else:
+        if not cluster:  # its machines may have programs and room that this one lacks
+            settings = settle_clocks(settings, options)
         opened = start_run(settings, out or "", typed_command())
     output = Output(as_json, not no_report, summary, "project" in options, older)
     sys.exit(run_and_show(opened, settings, output, machines, budget))

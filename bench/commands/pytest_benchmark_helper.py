@@ -18,6 +18,7 @@ from bench.runs.parse_options import OPTIONS
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.projection.find_costs import find_costs
 from bench.runs.single_trial import single_trial_settings
+from bench.runs.unattributed_waits import settle_clocks, warn_of_unattributed_wait
 from bench.trial.execution_record import EventKind
 from bench.trial.fault_log import has_ending, list_ending_times, list_targets
 from bench.trial.row import Trial
@@ -82,7 +83,7 @@ def run_cell(options: dict[str, Any]) -> tuple[list[Trial], Scenario]:
     options = dict(options)
     profile = options.pop("profile", "")
     check_known(options, "benchmark_election has been given", [*OPTIONS, "allow_split_brain"])
-    settings = single_trial_settings(options, profile)
+    settings = settle_clocks(single_trial_settings(options, profile), options)
     engine = get_engine(settings.engine)
     if engine.exclusive:
         raise BadInputError(f"{settings.algorithms[0]} is a real system; measure it with run()")
@@ -93,6 +94,7 @@ def run_cell(options: dict[str, Any]) -> tuple[list[Trial], Scenario]:
         rows = [row for row, _, _ in finished if isinstance(row, Trial)]
     for row in rows:
         warn_of_changed_values(planned.make(row.trial).scenario, row)
+        warn_of_unattributed_wait(row)
     rows.sort(key=lambda row: row.trial)
     return rows, planned.make(rows[0].trial).scenario
 

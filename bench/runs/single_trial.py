@@ -31,6 +31,7 @@ from bench.runs.plan.value_sweep import expand_options
 from bench.runs.run_warnings import explain_horizon
 from bench.runs.storage.manifest import Manifest
 from bench.runs.storage.reader import read_events, read_manifest, read_rows, stored_events
+from bench.runs.unattributed_waits import settle_clocks, warn_of_unattributed_wait
 from bench.trial.events import Log
 from bench.trial.failure_detector import split_detectors
 from bench.trial.faults.spec import read_fault
@@ -81,6 +82,7 @@ def repeat_with_log(
     add_conditions(row, grid)
     row.cut_shape = planned.shape_of(trial)
     explain_if_broken(row)
+    warn_of_unattributed_wait(row)
     return row, scenario, log
 
 
@@ -193,13 +195,14 @@ def run_one(options: Mapping[str, Any], profile: str = "") -> tuple[Log, bool]:
 
     Return its log and whether it violated a safety or liveness property.
     """
-    settings = single_trial_settings(options, profile)
+    settings = settle_clocks(single_trial_settings(options, profile), options)
     row, log = get_engine(settings.engine).record(settings)
     log.states = replay_states(log)
     for reason in (explain_horizon(row, log.scenario), row.error):
         if reason:
             print_note(reason)
     explain_if_broken(row)
+    warn_of_unattributed_wait(row)
     return log, row.is_broken
 
 

@@ -20,6 +20,7 @@ from bench.runs.projection.deployments import plan_projections, remove_projectio
 from bench.runs.start_or_resume import record_environment, stable_host_name, start_run
 from bench.runs.storage.reader import read_rows, stored_events
 from bench.runs.storage.writer import Run
+from bench.runs.unattributed_waits import warn_of_unattributed_wait
 from bench.trial.row import Row, Trial
 
 if TYPE_CHECKING:
@@ -136,6 +137,7 @@ def run_batch(run: Run, batch: EngineBatch, missing: Schedule) -> Iterator[tuple
         is_stored = row.trial in batch.traced or row.is_evidence
         run.append(row, kinds, log if is_stored else None)
         warn_of_changed_values(planned.scenario, row)
+        warn_of_unattributed_wait(row)
         yield planned, row
 
 

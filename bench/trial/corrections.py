@@ -316,6 +316,11 @@ CORRECTIONS = (
         "the latency of a first election no longer includes the elections after it",
         lambda it: it.has_spurious_election and not it.spec.node_faults,
     ),
+    Correction(
+        11,
+        "the virtual clock no longer drops a handler's wait for a command or a pool",
+        lambda it: it.is_virtual and it.is_users_code,
+    ),
 )
 
 

@@ -20,7 +20,8 @@ Schema history
     9  option_clock, guard and counted_s; times of real processes may be those of the virtual clock
    10  each copy of a broadcast has its own send time; the virtual clock counts helper threads and
        child processes by their CPU time
-   11  a command without a profile had the conditions of `default`; see `Manifest.old_defaults`
+   11  a command without a profile had the conditions of `default`; see `Manifest.old_defaults`;
+       unattributed_s
 """
 
 from typing import Any
@@ -223,6 +224,8 @@ class Trial(Row, kw_only=True):
     guard: str = ""  # that stopped the trial before its horizon, such as `31,250 messages`
     counted_s: float | None = None  # for how long its own heartbeats were counted, if it settled
     withheld: str = ""  # the `Withheld` that puts its failure to elect outside the model
+    # The longest wait of a handler that the virtual clock could only sample, if it was long
+    unattributed_s: float | None = None
     # Not one column, but one for each node property: the leader's values by `leader_column`
     leader_values: dict[str, float] = {}
 

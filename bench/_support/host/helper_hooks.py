@@ -11,11 +11,11 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from functools import cache
-from types import MethodType
+from functools import cache, partial, update_wrapper, wraps
+from types import ModuleType
 from typing import Any
 
-from bench._support.host.core_waits import CoreWaits, read_core_waits
+from bench._support.host.core_waits import CoreWaits, list_threads, read_core_waits
 from bench._support.host.platforms import IS_LINUX
 
 BLOCKING_CALLS = ((time, "sleep"), (os, "fsync"), (os, "fdatasync"))  # these wait for no helper
@@ -44,9 +44,7 @@ class HelperLog:
 
     def read_helpers(self) -> dict[int, CoreWaits]:
         """Return the statistics of all helpers that are known, by their ids."""
-        threads = set[int]()
-        with suppress(OSError):
-            threads = set(map(int, os.listdir("/proc/self/task"))) - {os.getpid()}
+        threads = set(list_threads(os.getpid())) - {os.getpid()}
         running = {thread: read_core_waits(thread) for thread in threads}
         return self.ended | {thread: waits for thread, waits in running.items() if waits.times}
 
@@ -86,6 +84,26 @@ class ThreadEnd:
             HELPERS.ended[self.thread] = read_core_waits(self.thread)
 
 
+class Hook:
+    """Takes the place of a built-in function, and calls `through` with that and the arguments.
+
+    Like the original, it is pickled by its name, and gets no instance as a class attribute.
+    """
+
+    def __init__(self, module: ModuleType, name: str, through: Callable[..., Any]) -> None:
+        original = getattr(module, name)
+        update_wrapper(self, original)
+        self.__module__ = module.__name__  # `os` has its functions from `posix`
+        self.name = name
+        self.call = partial(through, original)
+
+    def __call__(self, *arguments: Any, **named: Any) -> Any:
+        return self.call(*arguments, **named)
+
+    def __reduce__(self) -> str:
+        return self.name
+
+
 @cache
 def install_hooks() -> None:
     """Install the hooks. A module that has imported a function by name keeps the original."""
@@ -97,23 +115,22 @@ def install_hooks() -> None:
 
 def hook_blocking_calls() -> None:
     for module, name in BLOCKING_CALLS:
-        # A bound method, since a function in a class attribute would get the instance as well
-        setattr(module, name, MethodType(HELPERS.block, getattr(module, name)))
+        setattr(module, name, Hook(module, name, HELPERS.block))
 
 
 def hook_children() -> None:
-    real_waitpid = os.waitpid
     real_poll = subprocess.Popen.poll  # it has its own reference to `os.waitpid`
 
-    def waitpid(pid: int, options: int, /) -> tuple[int, int]:
+    def waitpid(real_waitpid: Callable[[int, int], object], pid: int, options: int, /) -> object:
         HELPERS.note_child(pid, options)
         return real_waitpid(pid, options)
 
+    @wraps(real_poll)
     def poll(child: "subprocess.Popen[Any]") -> int | None:
         HELPERS.note_child(child.pid, os.WNOHANG)
         return real_poll(child)
 
-    os.waitpid = waitpid
+    os.waitpid = Hook(os, "waitpid", waitpid)
     subprocess.Popen.poll = poll  # type: ignore[assignment, method-assign]
 
 

@@ -3,16 +3,20 @@
 A *helper* is another thread of the process, or a child process. While a thread waits for a helper,
 it also waits for that helper to get a core. So a helper costs its CPU time, and the helper's wait
 for a core is taken off the time for which the thread was blocked.
+
+The waits of some helpers are unknown, such as those of the child of a child. The time beside them
+counts only as far as it was certainly spent asleep.
 """
 
 import os
 import resource
+import sys
 import time
-from collections.abc import Callable
 from contextlib import suppress
 from functools import cache
+from typing import Protocol
 
-from bench._support.host.core_waits import SCHEDULER_STATISTICS, CoreWaits
+from bench._support.host.core_waits import SCHEDULER_STATISTICS, CoreWaits, list_threads, read_core_waits
 from bench._support.host.helper_hooks import HELPERS
 from bench._support.host.platforms import IS_LINUX
 
@@ -34,9 +38,19 @@ def count_blockings() -> int:
 
 
 def read_children_ns() -> int:
-    """Return the CPU time of the children that have ended, and of their descendants."""
+    """Return the CPU time of all descendants: those that have ended, and those that live on."""
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return round((usage.ru_utime + usage.ru_stime) * 1e9)
+    ended = round((usage.ru_utime + usage.ru_stime) * 1e9)
+    return ended + sum(read_core_waits(thread).cpu_ns for thread in list_descendant_threads())
+
+
+def list_descendant_threads() -> set[int]:
+    if sys.platform == "linux":
+        with suppress(ChildProcessError):  # it has no child, which is the quickest to learn
+            os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+            own = map(int, os.listdir("/proc/self/task"))
+            return set(list_threads(os.getpid())).difference(own)
+    return set()
 
 
 @cache
@@ -69,17 +83,28 @@ def can_measure_blocking() -> bool:
     return False
 
 
+class Counters(Protocol):
+    """What a meter shares with the process that watches it."""
+
+    def count_freeze(self) -> None:
+        """Note a lap whose CPU time may include a freeze of the machine."""
+
+    def read_asleep(self) -> int:
+        """Return the ns so far in which a `SleepSampler` saw this process asleep."""
+
+    def note_unattributed(self, wait_ns: int) -> None:
+        """Note a wait of which nothing but those samples is known."""
+
+
 class WorkMeter:
     """Measures what this thread would take on a core of its own: CPU time, sleep and I/O.
 
-    `on_freeze` is called after a lap whose CPU time may include a freeze of the machine. Unless
-    it `has_helpers`, it does not look for any, which takes 2.5 of 6.4 µs a restart [measured].
+    Unless it `has_helpers`, it does not look for any, which takes 2.5 of 6.4 µs a restart
+    [measured].
     """
 
-    def __init__(
-        self, on_freeze: Callable[[], None] = lambda: None, has_helpers: bool = True
-    ) -> None:
-        self.on_freeze = on_freeze
+    def __init__(self, shared: Counters, has_helpers: bool = True) -> None:
+        self.shared = shared
         self.has_helpers = has_helpers
         self.excused_at = 0
         self.tick = read_tick_ns()
@@ -101,6 +126,7 @@ class WorkMeter:
 
     def restart_helpers(self) -> None:
         HELPERS.restart()
+        self.asleep = self.shared.read_asleep()
         # This thread's clock is read first here and last in `measure_helpers`, so that the time
         # between the readings is never taken for a helper's
         own = time.thread_time_ns()
@@ -123,7 +149,7 @@ class WorkMeter:
             self.cpu = cpu
             return worked
         if self.suspects_freeze(worked):
-            self.on_freeze()
+            self.shared.count_freeze()
         blocked = self.measure_blocked(off_cpu)
         helped = self.measure_helpers() if self.has_helpers else 0
         if helped:
@@ -167,9 +193,14 @@ class WorkMeter:
             waited += now.total_ns - before.total_ns
         rest = max(0, blocked - helped)
         # Helpers may wait at the same time, or during a sleep, so their sum may be too much
-        certain = min(rest, HELPERS.slept_ns)
+        slept = min(rest, HELPERS.slept_ns)
+        sampled = min(rest, self.shared.read_asleep() - self.asleep)
+        certain = max(slept, sampled)
         is_known = helped - seen <= max(MAX_UNSEEN_NS, MAX_UNSEEN_FRACTION * helped)
-        return max(certain, rest - waited) if is_known else certain
+        if is_known:
+            return max(certain, rest - waited)
+        self.shared.note_unattributed(certain - slept)
+        return certain
 
     def read_waited(self) -> int:
         if self.statistics is None:
@@ -181,8 +212,8 @@ class WorkMeter:
 class FixedCostMeter(WorkMeter):
     """Gives every lap the same length, so that a test can repeat a trial exactly."""
 
-    def __init__(self, cost_ns: int) -> None:
-        super().__init__()
+    def __init__(self, shared: Counters, cost_ns: int) -> None:
+        super().__init__(shared)
         self.cost_ns = cost_ns
 
     def lap(self) -> int:

@@ -8,6 +8,10 @@ from bench.trial.network.latency import compute_mean_delay, is_model
 from bench.trial.resolve import is_users_code
 from bench.trial.scenario import find_algorithm, is_program
 
+UNATTRIBUTED_WAIT = (
+    "a handler waits for a process or thread that this clock cannot follow, as with os.system"
+)
+
 
 class Clock(StrEnum):
     """The values of `--clock`."""
@@ -38,6 +42,12 @@ def explain_real_time(algorithm: str) -> str | None:
 
     use = find_real_time(find_algorithm(algorithm))
     return use and f"the algorithm reads the real time ({use.place})"
+
+
+def describe_short_times(algorithm: str) -> str:
+    """Say what it means that an algorithm had an `UNATTRIBUTED_WAIT` on the virtual clock."""
+    wrong = f"the times of {algorithm} may be too short on the virtual clock"
+    return f"{wrong}: {UNATTRIBUTED_WAIT}; use --clock wall"
 
 
 def counts_only_cpu_time() -> bool:

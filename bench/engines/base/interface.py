@@ -64,6 +64,7 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     horizon: str = DEFAULTS["horizon"]
     clock: str = DEFAULTS["clock"]  # a `Clock`; only the engine `processes` has a choice
     check_clock: bool = DEFAULTS["check_clock"]  # see `runs/clock_check.py`
+    waits: bool = False  # whether it lost the virtual clock: see `runs/unattributed_waits.py`
     # Leave out algorithms whose model does not cover a fault
     within_model: bool = DEFAULTS["within_model"]
     # Spread the faults of a cell evenly over the heartbeat period
@@ -98,6 +99,12 @@ class Settings(msgspec.Struct, frozen=True, kw_only=True):
     def names(self) -> tuple[str, ...]:
         """Return all algorithms of the run."""
         return tuple(dict.fromkeys(name for grid in self.grids for name in grid.algorithms))
+
+    @property
+    def waiting(self) -> tuple[str, ...]:
+        """Return the algorithms that lost the virtual clock because of a wait."""
+        moved = (grid for grid in self.grids if grid.waits)
+        return tuple(dict.fromkeys(name for grid in moved for name in grid.algorithms))
 
     @property
     def link_latency(self) -> str:

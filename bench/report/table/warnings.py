@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterator
+from dataclasses import replace
 from itertools import islice
 from typing import NamedTuple
 
@@ -10,6 +11,7 @@ import pandas as pd
 from algorithms import ALGORITHMS
 from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
+from bench.engines.base.clock import UNATTRIBUTED_WAIT, describe_short_times
 from bench.engines.base.handler_errors import identify_error
 from bench.report.data.classification import Outcome, mark_cut_off, mark_outcome
 from bench.report.data.grouping import CELL_COLUMNS, mark_every_cut, mark_faults
@@ -54,6 +56,7 @@ def list_warnings(results: Results, counts_failures: bool = True) -> Iterator[Ru
         describe_disconnection(book.main),
         describe_unpaired(book.main),
         describe_other_clock(book.main),
+        *describe_waits(results),
         format_unfinished(results),
         format_busy_machine(results),
     ):
@@ -94,6 +97,19 @@ def describe_other_clock(book: Results) -> str | None:
     if not old or old == new:
         return None
     return f"The older run used the {old}, and this one the {new}: compare counts, not times."
+
+
+def describe_waits(results: Results) -> Iterator[str]:
+    """Name the algorithms with a wait that the virtual clock cannot attribute."""
+    variants = [results.variant(name) for name in results.algorithms]
+    settings = results.metadata.settings
+    moved = [it for it in variants if settings and it.algorithm in settings.waiting]
+    if labels := name_some([replace(it, clock="").label for it in moved]):
+        yield f"{labels} ran on the wall clock, and not on the virtual one: {UNATTRIBUTED_WAIT}."
+    valid = results.valid
+    names = valid.loc[valid["unattributed_s"].notna(), "algorithm"]
+    if labels := name_some([results.variant(name).label for name in names.unique()]):
+        yield f"In {pluralize(len(names), 'trial')}, {describe_short_times(labels)}."
 
 
 def describe_disconnection(results: Results) -> str | None:

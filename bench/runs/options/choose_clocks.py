@@ -1,6 +1,6 @@
 """Decide which algorithms of a run get the virtual clock, and say why any other does not."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from itertools import groupby
 from typing import Any
 
@@ -26,6 +26,8 @@ ONLY_CPU_TIME = (
     "on this system the virtual clock counts only CPU time, and not a handler's sleep or I/O"
 )
 
+NeedsWall = Callable[[Settings, str], bool]  # for a grid and one of its algorithms
+
 
 def choose_clocks(settings: Settings, options: Mapping[str, Any]) -> Settings:
     """Return settings in which a profile's virtual clock has given way where it cannot serve.
@@ -35,9 +37,19 @@ def choose_clocks(settings: Settings, options: Mapping[str, Any]) -> Settings:
     if "clock" in options:
         check_typed_clock(settings, options)
         return settings
-    if not any(explain_giving_way(grid, name) for grid, name in list_virtual(settings)):
+    return give_way(settings, lambda grid, name: bool(explain_giving_way(grid, name)))
+
+
+def move_waiting(settings: Settings, names: Collection[str]) -> Settings:
+    """Return settings in which some algorithms have the wall clock because of their waits."""
+    return give_way(settings, lambda _, name: name in names, waits=True)
+
+
+def give_way(settings: Settings, needs_wall: NeedsWall, waits: bool = False) -> Settings:
+    """Return settings in which only the algorithms that need it have moved to the wall clock."""
+    if not any(needs_wall(grid, name) for grid, name in list_virtual(settings)):
         return settings
-    grids = [part for grid in settings.grids for part in divide_by_clock(grid)]
+    grids = [part for grid in settings.grids for part in divide_by_clock(grid, needs_wall, waits)]
     return join_grids(drop_repeated_cells(grids), settings.project, settings.brief)
 
 
@@ -47,11 +59,14 @@ def list_virtual(settings: Settings) -> list[tuple[Settings, str]]:
     return [(grid, name) for grid in virtual for name in grid.algorithms]
 
 
-def divide_by_clock(grid: Settings) -> Iterator[Settings]:
+def divide_by_clock(grid: Settings, needs_wall: NeedsWall, waits: bool) -> Iterator[Settings]:
     """Divide a grid, so that only the algorithms that need it get the wall clock."""
-    for is_wall, names in groupby(grid.algorithms, lambda it: bool(explain_giving_way(grid, it))):
+    is_virtual = grid.clock == Clock.VIRTUAL
+    for moves, names in groupby(grid.algorithms, lambda it: is_virtual and needs_wall(grid, it)):
         part = keep_algorithms(grid, tuple(names))
-        yield replace(part, clock=Clock.WALL.value, check_clock=False) if is_wall else part
+        if moves:
+            part = replace(part, clock=Clock.WALL.value, check_clock=False, waits=waits)
+        yield part
 
 
 def explain_giving_way(grid: Settings, algorithm: str) -> str | None:

@@ -1,7 +1,7 @@
 """Read the settings of a stored run, to replay or resume it."""
 
 import os
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from itertools import product
 from typing import Any
@@ -14,7 +14,7 @@ from bench.engines.base.clock import Clock
 from bench.engines.base.interface import Settings
 from bench.errors import BadInputError, LoadError
 from bench.run_options import name_flag
-from bench.runs.options.choose_clocks import choose_clocks
+from bench.runs.options.choose_clocks import choose_clocks, move_waiting
 from bench.runs.options.grids import ADAPT_DETECTOR, join_grids
 from bench.runs.options.profiles import (
     read_profile,
@@ -90,6 +90,7 @@ def options_of(settings: Settings) -> dict[str, Any]:
     options: dict[str, Any] = msgspec.to_builtins(settings)
     for derived in ("profile", "old_rules", "old_horizon", "old_network", "old_ranks", "declared"):
         del options[derived]
+    del options["waits"]
     if not options.pop("routed") and settings.topology == "grid":
         del options["topology"]
     # The best and the worst ids bring their own initiators, unless the option is given
@@ -118,13 +119,14 @@ def check_resumed(settings: Settings, options: dict[str, Any], profile: str | No
     check_own_clock(settings, options)
     # An earlier version may have fitted the profile's δ to places without a node
     fitted = {"delta": settings.delta} if settings.old_network and profile else None
+    waiting = settings.waiting
     settings = without_layout(restate_old_settings(settings, options))
     try:
         check_agreement(settings, options, profile)
     except BadInputError:
         # The command that started a run resumes it, whatever grids its lists made
         commands = [fitted | options, options] if fitted else [options]
-        if not any(is_started_by(settings, it, profile or "") for it in commands):
+        if not any(is_started_by(settings, it, profile or "", waiting) for it in commands):
             raise
 
 
@@ -149,8 +151,13 @@ def check_agreement(settings: Settings, options: dict[str, Any], profile: str | 
             raise BadInputError(f"{name_flag(option)}: {DIFFERS}")
 
 
-def is_started_by(settings: Settings, options: dict[str, Any], profile: str) -> bool:
-    """Return whether a command makes these settings, or did before `heartbeat:direct` existed."""
+def is_started_by(
+    settings: Settings, options: dict[str, Any], profile: str, waiting: Collection[str]
+) -> bool:
+    """Return whether a command makes these settings, or did before `heartbeat:direct` existed.
+
+    The `waiting` algorithms are those that the run's warm-up moved to the wall clock.
+    """
     older = options | {ADAPT_DETECTOR: False}
     # A file that was added to `algorithms/` since then is no part of the run
     added = list(filter(get_added_stem, settings.names))
@@ -158,8 +165,9 @@ def is_started_by(settings: Settings, options: dict[str, Any], profile: str) -> 
     with suppress(BadInputError), discarding_notes():
         for make, flags in product((apply_profile, complete_options), (options, older)):
             asked = make(flags, profile, added=added)
+            chosen = move_waiting(choose_clocks(asked, flags), waiting)
             # Before schema 10, all algorithms of a grid had the same clock
-            if settings in map(without_layout, (asked, choose_clocks(asked, flags))):
+            if settings in map(without_layout, (asked, chosen)):
                 return True
     return False
 
@@ -184,6 +192,6 @@ def without_layout(settings: Settings) -> Settings:
     """Return settings without the keys that a resumed run keeps, whatever its profile says."""
     unset: dict[str, Any] = {"section": "", "routed": False, "declared": {}, "old_horizon": False}
     unset |= {"old_network": False, "old_ranks": False, "clock": Clock.WALL, "check_clock": False}
-    unset |= {"profile": ""}
+    unset |= {"profile": "", "waits": False}
     grids = [msgspec.structs.replace(grid, **unset) for grid in settings.grids]
     return join_grids(grids, settings.project)

@@ -54,7 +54,7 @@ def _identify(grid: Settings, algorithm: str, n: int, fault: str) -> Hashable:
     parameters = sorted(grid.parameters.get(algorithm, {}).items())
     alone = replace(grid, algorithms=(algorithm,), nodes=(n,), faults=(fault,), parameters={})
     conditions = replace(alone, also=(), project=False, brief=False, section="", trials=0)
-    return repr((conditions, parameters))
+    return repr((replace(conditions, waits=False), parameters))
 
 
 def keep_algorithms(grid: Settings, names: tuple[str, ...]) -> Settings:

@@ -11,7 +11,7 @@ from bench.trial.row import OPTION_COLUMNS
 
 # Fields and keywords that are no parsed options
 DERIVED_FIELDS = {"profile", "parameters", "also", "all_start", "declared", "routed"}
-DERIVED_FIELDS |= {"old_rules", "old_horizon", "old_network", "old_ranks"}
+DERIVED_FIELDS |= {"waits", "old_rules", "old_horizon", "old_network", "old_ranks"}
 OWN_KEYWORDS = {"out", "profile", "for_", "options"}
 
 

@@ -49,6 +49,7 @@ from bench.trial.scenario import Scenario
 
 MONITORED_RECORDS = (CAUGHT_UP, ELECT, EPOCH, STARTED, SUSPECTED, TIMER)
 MESSAGE_RECORDS = (*COPIES, RECEIVE)
+MIN_UNATTRIBUTED_NS = 10_000_000  # a shorter wait counts as it was sampled, without a warning
 
 
 # -- leaders ---------------------------------------------------------------------------------------
@@ -269,6 +270,12 @@ def sum_counter(states: Sequence[NodeState], word: int) -> int:
     return sum(state.after[word] - state.before[word] for state in states)
 
 
+def measure_unattributed(observation: Observation) -> float | None:
+    """Return the longest wait (s) that the virtual clock could not attribute, if one was long."""
+    longest = max(state.after[shm.UNATTRIBUTED] for state in observation.nodes)
+    return longest / 1e9 if longest >= MIN_UNATTRIBUTED_NS else None
+
+
 def make_execution(observation: Observation, scenario: Scenario) -> Execution:
     """Build the `Execution` of a trial from its observation."""
     monitor = build_monitor(observation, scenario)
@@ -327,6 +334,7 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
             "cpu_s": sum_counter(nodes, shm.CPU) / 1e9,
             "max_rss_kb": max(state.after[shm.RSS] for state in nodes),
             "ctx_switches": sum_counter(nodes, shm.SWITCHES),
+            "unattributed_s": measure_unattributed(observation),
             **idle_traffic,
             **host_and_load(),
             **observation.columns,

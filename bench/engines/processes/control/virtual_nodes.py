@@ -16,6 +16,7 @@ from collections.abc import Collection, Iterable
 from multiprocessing.connection import Connection
 
 from algorithms.model import Position
+from bench._support.host.sleep_sampler import SAMPLE_EVERY_NS, SleepSampler
 from bench._support.host.stalls import describe_stall
 from bench._support.host.work_meter import FixedCostMeter, WorkMeter, can_measure_blocking
 from bench.engines.processes.control.local_nodes import LocalNodes
@@ -26,7 +27,7 @@ from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.launcher_protocol import Open
 from bench.engines.processes.ipc.turns import Report, Turns
-from bench.engines.processes.node.clocks import VirtualClock
+from bench.engines.processes.node.clocks import MeterWords, VirtualClock
 from bench.engines.processes.node.worker import Worker
 from bench.trial.execution_record import FOREVER
 from bench.trial.faults.network_state import NetworkState
@@ -49,6 +50,7 @@ class VirtualNodes(LocalNodes):
         due: when each node that is awake next has work, apart from the frames in its inbox.
         frames_due: the earliest time at which those frames can be due.
         undelivered: the frames for each paused node that its inbox had no room for.
+        samplers: of each node's last turn, if the cluster has a user's algorithm.
         turn_timeout: seconds of its own after which a node that has its turn is given up.
     """
 
@@ -64,6 +66,7 @@ class VirtualNodes(LocalNodes):
         self.due: dict[Position, int] = {}
         self.frames_due = 0
         self.undelivered = defaultdict[Position, bytes](bytes)
+        self.samplers: dict[Position, SleepSampler] = {}
         self.turn_timeout = ACK_TIMEOUT
         self.all_inboxes = select.poll()
         self.owners: dict[int, Position] = {}  # of the inboxes
@@ -93,13 +96,10 @@ class VirtualNodes(LocalNodes):
             return Worker(position, inbox, self.outboxes, self.memory, self.claim[0], io, clock)
 
     def make_meter(self, position: Position) -> WorkMeter:
+        shared = MeterWords(self.memory.words_of(position))
         if self.fixed_cost_ns is not None:
-            return FixedCostMeter(self.fixed_cost_ns)
-
-        def count_freeze() -> None:
-            self.memory.words_of(position)[shm.FREEZES] += 1
-
-        return WorkMeter(count_freeze, has_helpers=self.has_users_code)
+            return FixedCostMeter(shared, self.fixed_cost_ns)
+        return WorkMeter(shared, has_helpers=self.has_users_code)
 
     def on_continue(self, worker: Worker) -> None:
         self.meter.excuse()  # Ctrl-Z may have stopped the node within a handler
@@ -243,6 +243,8 @@ class VirtualNodes(LocalNodes):
                 position = waiting.popleft()
                 running.add(position)
                 self.turns.give(position, self.pids[position])
+                if self.has_users_code:
+                    self.samplers[position] = SleepSampler(self.pids[position])
             for report in self.await_reports(running):
                 running.discard(report.position)
                 self.due[report.position] = report.due
@@ -256,7 +258,7 @@ class VirtualNodes(LocalNodes):
         while True:
             # Checks are counted, and not seconds, which would include a suspension
             for _ in range(round(TIME_TURNS_EVERY / CHECK_EVERY)):
-                reports = self.turns.read_reports(CHECK_EVERY)
+                reports = self.read_reports(running)
                 self.stalls.tick()
                 if reports:
                     return reports
@@ -268,6 +270,19 @@ class VirtualNodes(LocalNodes):
                 continue
             for position, timer in timers.items():
                 self.watch_turn(position, timer, len(running))
+
+    def read_reports(self, running: set[Position]) -> list[Report]:
+        """Wait up to `CHECK_EVERY` for reports, and tell each node meanwhile how long it sleeps."""
+        if not self.has_users_code:
+            return self.turns.read_reports(CHECK_EVERY)
+        interval = SAMPLE_EVERY_NS / 1e9
+        for _ in range(round(CHECK_EVERY / interval)):
+            for position in running:
+                if asleep := self.samplers[position].sample():
+                    self.memory.words_of(position)[shm.ASLEEP] += asleep
+            if reports := self.turns.read_reports(interval):
+                return reports
+        return []
 
     def watch_turn(self, position: Position, timer: TurnTimer, running: int) -> None:
         """Trigger the watchdog of a node after each `LOOK_EVERY` of its own time."""

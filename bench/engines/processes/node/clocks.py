@@ -10,6 +10,7 @@ from typing import Protocol
 
 from algorithms.model import Position
 from bench._support.host.work_meter import WorkMeter
+from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.pipe_frames import read_frames
 from bench.engines.processes.ipc.turns import Report, Turns
 from bench.engines.processes.node.transport import Transport
@@ -67,6 +68,22 @@ class WallClock:
 
     def setting_up(self) -> AbstractContextManager[None]:
         return nullcontext()
+
+
+class MeterWords:
+    """The `Counters` of a node's meter, among its words of shared memory."""
+
+    def __init__(self, words: memoryview) -> None:
+        self.words = words
+
+    def count_freeze(self) -> None:
+        self.words[shm.FREEZES] += 1
+
+    def read_asleep(self) -> int:
+        return self.words[shm.ASLEEP]
+
+    def note_unattributed(self, wait_ns: int) -> None:
+        self.words[shm.UNATTRIBUTED] = max(self.words[shm.UNATTRIBUTED], wait_ns)
 
 
 class VirtualClock:
