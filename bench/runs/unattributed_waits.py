@@ -26,7 +26,7 @@ def settle_clocks(settings: Settings, options: Mapping[str, Any]) -> Settings:
 
     waiting = find_waiting(list_warm_ups(settings))
     for name in sorted(waiting):
-        print_note(describe_giving_way(f"{name} runs", UNATTRIBUTED_WAIT))
+        print_note(describe_giving_way(f"{name} runs", f"it {UNATTRIBUTED_WAIT}"))
     return move_waiting(settings, waiting)
 
 

@@ -16,7 +16,12 @@ from contextlib import suppress
 from functools import cache
 from typing import Protocol
 
-from bench._support.host.core_waits import SCHEDULER_STATISTICS, CoreWaits, list_threads, read_core_waits
+from bench._support.host.core_waits import (
+    SCHEDULER_STATISTICS,
+    CoreWaits,
+    list_threads,
+    read_core_waits,
+)
 from bench._support.host.helper_hooks import HELPERS
 from bench._support.host.platforms import IS_LINUX
 

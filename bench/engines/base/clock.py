@@ -8,9 +8,7 @@ from bench.trial.network.latency import compute_mean_delay, is_model
 from bench.trial.resolve import is_users_code
 from bench.trial.scenario import find_algorithm, is_program
 
-UNATTRIBUTED_WAIT = (
-    "a handler waits for a process or thread that this clock cannot follow, as with os.system"
-)
+UNATTRIBUTED_WAIT = "cannot attribute a handler's wait for a process or thread, as in os.system"
 
 
 class Clock(StrEnum):
@@ -47,7 +45,7 @@ def explain_real_time(algorithm: str) -> str | None:
 def describe_short_times(algorithm: str) -> str:
     """Say what it means that an algorithm had an `UNATTRIBUTED_WAIT` on the virtual clock."""
     wrong = f"the times of {algorithm} may be too short on the virtual clock"
-    return f"{wrong}: {UNATTRIBUTED_WAIT}; use --clock wall"
+    return f"{wrong}: it {UNATTRIBUTED_WAIT}; use --clock wall"
 
 
 def counts_only_cpu_time() -> bool:

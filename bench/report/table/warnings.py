@@ -105,7 +105,7 @@ def describe_waits(results: Results) -> Iterator[str]:
     settings = results.metadata.settings
     moved = [it for it in variants if settings and it.algorithm in settings.waiting]
     if labels := name_some([replace(it, clock="").label for it in moved]):
-        yield f"{labels} ran on the wall clock, and not on the virtual one: {UNATTRIBUTED_WAIT}."
+        yield f"{labels} ran on the wall clock, because the virtual clock {UNATTRIBUTED_WAIT}."
     valid = results.valid
     names = valid.loc[valid["unattributed_s"].notna(), "algorithm"]
     if labels := name_some([results.variant(name).label for name in names.unique()]):

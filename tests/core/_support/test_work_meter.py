@@ -8,17 +8,19 @@ import pytest
 from bench._support.host import work_meter
 from bench._support.host.core_waits import CoreWaits
 from bench._support.host.helper_hooks import HelperLog
+from bench.engines.processes.ipc import shared_memory as shm
+from bench.engines.processes.node.clocks import MeterWords
 
 MS = 1_000_000
 
 
 @pytest.fixture
-def freezes():
-    return []
+def words():
+    return [0] * shm.BLOCK_WORDS
 
 
 @pytest.fixture
-def meter(monkeypatch, freezes):
+def meter(monkeypatch, words):
     """Return a meter whose `counters` stand in for those of the kernel, in ms."""
     counters = dict.fromkeys(("wall", "cpu", "threads", "children", "sampled", "waited", "blockings"), 1)
     clocks = SimpleNamespace(
@@ -35,7 +37,7 @@ def meter(monkeypatch, freezes):
     monkeypatch.setattr(work_meter.WorkMeter, "read_waited", lambda _: counters["waited"] * MS)
     monkeypatch.setattr(work_meter, "HELPERS", HelperLog())
     monkeypatch.setattr(HelperLog, "read_helpers", lambda log: dict(log.ended))
-    meter = work_meter.WorkMeter(lambda: freezes.append(1))
+    meter = work_meter.WorkMeter(MeterWords(words))
     meter.counters = counters
     yield meter
     if meter.statistics is not None:
@@ -43,15 +45,16 @@ def meter(monkeypatch, freezes):
 
 
 @pytest.fixture
-def measure(meter):
+def measure(meter, words):
     """Return the length (ms) of a lap in which the kernel's counters grow by so many ms."""
 
-    def lap(is_excused=False, slept=0, seen=(0, 0), **growth):
+    def lap(is_excused=False, slept=0, asleep=0, seen=(0, 0), **growth):
         if is_excused:
             meter.excuse()
         cpu, waited = seen  # of a helper whose statistics are known
         work_meter.HELPERS.ended[1] = CoreWaits(waited * MS, 1, cpu * MS)
         work_meter.HELPERS.slept_ns += slept * MS
+        words[shm.ASLEEP] += asleep * MS
         for name, amount in growth.items():
             meter.counters[name] += amount
         return meter.lap() / MS
@@ -87,14 +90,23 @@ def test_all_other_blocking_counts_if_the_waits_of_the_helpers_are_known(measure
     assert measure(wall=101, cpu=1, children=10, seen=(2, 40), blockings=1) == 11
 
 
+def test_beside_an_unseen_helper_the_sampled_sleep_counts_and_is_noted(measure, words):
+    assert measure(wall=500, cpu=1, children=10, slept=30, asleep=28, blockings=1) == 41
+    assert measure(wall=500, cpu=1, threads=10, seen=(10, 900), asleep=200, blockings=1) == 211
+    assert not words[shm.UNATTRIBUTED]
+    assert measure(wall=500, cpu=1, children=10, slept=30, asleep=200, blockings=1) == 211
+    assert measure(wall=500, cpu=1, children=10, blockings=1) == 11
+    assert words[shm.UNATTRIBUTED] == 170 * MS
+
+
 def test_where_sleep_cannot_be_told_from_a_wait_only_cpu_time_counts(meter, measure):
     meter.counts_blocking = False
     assert measure(wall=51, cpu=1, threads=2, blockings=1, slept=30) == 3
 
 
-def test_work_that_no_timer_interrupt_saw_counts_and_is_a_suspected_freeze(measure, freezes):
+def test_work_that_no_timer_interrupt_saw_counts_and_is_a_suspected_freeze(measure, words):
     assert measure(wall=100, cpu=1) == 1
     assert measure(wall=100, cpu=78, sampled=76) == 78
-    assert not freezes
+    assert not words[shm.FREEZES]
     assert measure(wall=100, cpu=78) == 78
-    assert len(freezes) == 1
+    assert words[shm.FREEZES] == 1

@@ -294,6 +294,12 @@ def processes_ran_other_trials_before() -> tuple[Columns, Columns]:
 
 
 @written
+def two_handlers_wait_for_commands() -> tuple[Columns, Columns]:
+    nodes = [node_state(UNATTRIBUTED=(0, wait * MS)) for wait in (30, 200)]
+    return row_of_processes(make_scenario("bully", 2), *nodes), {"unattributed_s": 0.2}
+
+
+@written
 def heartbeats_follow_an_election() -> tuple[Columns, Columns]:
     scenario = make_scenario("bully", 2, detector="heartbeat")
     kind = kinds_of(scenario.node_class).index(Heartbeat)

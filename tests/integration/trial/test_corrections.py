@@ -36,6 +36,7 @@ EXAMPLES = [
     *trials("ring", n=160, topology="unidirectional ring", delta_s=0.05, in_flight=23_000, **SIMULATED | FAILED),
     *trials(log_lost=5),
     *trials(link_delay="20ms", option_clock="virtual"),
+    *trials("mine.py:Mine", link_delay="20ms", option_clock="virtual"),
     *trials("flood_max", topology="line", fault="delay:1s,on=leader", detector="heartbeat:period=50ms,timeout=250ms"),
     *trials("raft", fault="observe:for=1s"),
     *trials(fault=["pause:f1,for=7s+crash:leader,at=6s", "winner-crash"]),

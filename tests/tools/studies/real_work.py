@@ -7,12 +7,14 @@ its table in bench/docs/studies/accuracy.md. It needs an idle machine, and start
 """
 
 import sys
+import warnings
 from tempfile import TemporaryDirectory
 
 import pandas as pd
 
 from bench import api
 from bench._support.host.info import count_cores, cpu_name
+from bench.errors import ElectionBenchWarning
 from tests import ROOT
 from tests.tools.docs.formatting import format_table, rewrite_section
 from tests.tools.studies.virtual_clock import PAGE, busy_machine
@@ -26,7 +28,18 @@ HANDLERS = {
     "Syncing": "writes 4 kB, and calls `fsync`",
     "VeryBulky": "sends 500 kB",
 }
-ALGORITHMS = {f"{ROOT}/tests/user_algorithms/costly.py:{name}": does for name, does in HANDLERS.items()}
+WAITS = {
+    "SleepingInCommand": "sleeps for 30 ms in `os.system`",
+    "SleepingInThread": "sleeps for 30 ms in a new `ThreadPoolExecutor`",
+    "SleepingInExecutor": "sleeps for 30 ms in a new `ProcessPoolExecutor`",
+    "SleepingInPool": "sleeps for 30 ms in a new `multiprocessing.Pool`",
+    "HashingInKeptExecutor": "hashes in a `ProcessPoolExecutor` that it keeps",
+}
+# Each is a run of its own, since a larger process takes longer to fork
+RUNS = [
+    {f"{ROOT}/tests/user_algorithms/costly.py:{name}": does for name, does in HANDLERS.items()},
+    {f"tests.user_algorithms.waiting:{name}": does for name, does in WAITS.items()},
+]
 OPTIONS = {"profile": "pipes", "nodes": 2, "faults": "none", "latency": "1ms", "delta": "1s", "trials": 15}
 ROUNDS = 4  # in which the three conditions take turns, since the speed of a machine drifts
 TOLERATED_FRACTION = 0.1
@@ -35,9 +48,12 @@ TOLERATED_MS = 1.0
 
 def measure_latencies(clock: str, seed: int) -> pd.Series:
     """Return the election latency (ms) of each trial, by what its handler does."""
-    with TemporaryDirectory() as folder:
-        run = api.run(algorithms=list(ALGORITHMS), clock=clock, seed=seed, out=f"{folder}/run", **OPTIONS)
-    return 1e3 * run.trials.set_index("algorithm")["latency_s"].rename(ALGORITHMS)
+    latencies = []
+    for algorithms in RUNS:
+        with TemporaryDirectory() as folder, warnings.catch_warnings(action="ignore", category=ElectionBenchWarning):
+            run = api.run(algorithms=list(algorithms), clock=clock, seed=seed, out=f"{folder}/run", **OPTIONS)
+        latencies.append(1e3 * run.trials.set_index("algorithm")["latency_s"].rename(algorithms))
+    return pd.concat(latencies)
 
 
 def measure_medians() -> pd.DataFrame:
@@ -50,7 +66,7 @@ def measure_medians() -> pd.DataFrame:
         with busy_machine():
             rounds["busy"].append(measure_latencies("virtual", seed))
     medians = {name: pd.concat(parts).groupby(level=0).median() for name, parts in rounds.items()}
-    return pd.DataFrame(medians).loc[list(HANDLERS.values())]
+    return pd.DataFrame(medians).loc[[*HANDLERS.values(), *WAITS.values()]]
 
 
 def is_close(virtual_ms: float, wall_ms: float) -> bool:

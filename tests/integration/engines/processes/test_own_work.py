@@ -1,10 +1,8 @@
 """On the virtual clock, a node is charged for its own work, whatever else the machine and the run do."""
 
-import os
 import platform
 import subprocess
 import sys
-from contextlib import ExitStack, contextmanager
 
 import pytest
 
@@ -13,27 +11,16 @@ from bench._support.host.platforms import IS_LINUX
 from bench.engines.processes.launcher_client import LauncherClient
 from tests import ROOT
 from tests.helpers.in_process import succeed
-from tests.helpers.virtual_trials import plan, run_real
-from tests.tools.studies.virtual_clock import BUSY_PROGRAM
+from tests.helpers.nightly import parametrize
+from tests.helpers.virtual_trials import crowded_core, plan, run_real
 from tests.user_algorithms.costly import LONG_WORK_S, WORK_S
 from tests.user_algorithms.freezing import FREEZE_S
+from tests.user_algorithms.waiting import WAIT_S, WAITS
 
 COSTLY = "tests.user_algorithms.costly"
+WAITING = "tests.user_algorithms.waiting"
 LINK_S = 0.02
 on_linux = pytest.mark.skipif(not IS_LINUX, reason="only Linux binds a process to a core")
-
-
-@contextmanager
-def crowded_core(busy_programs=0):
-    """Let all processes that begin meanwhile share one core."""
-    cores = os.sched_getaffinity(0)
-    os.sched_setaffinity(0, [min(cores)])
-    with ExitStack() as stack:
-        stack.callback(os.sched_setaffinity, 0, cores)
-        for _ in range(busy_programs):
-            program = stack.enter_context(subprocess.Popen([sys.executable, "-c", BUSY_PROGRAM]))
-            stack.callback(program.kill)
-        yield
 
 
 def measure_work(algorithm, **options):
@@ -45,10 +32,16 @@ def measure_work(algorithm, **options):
 
 
 @on_linux
-@pytest.mark.parametrize("name", ["WorkingInThread", "WorkingInChild", "WorkingInGrandchild", "PollingChild"])
-def test_a_helper_costs_its_cpu_time_although_eight_nodes_share_a_core(name):
+@pytest.mark.parametrize(
+    "algorithm",
+    [
+        *(f"{COSTLY}:{it}" for it in ("WorkingInThread", "WorkingInChild", "WorkingInGrandchild", "PollingChild")),
+        f"{WAITING}:WorkingInKeptExecutor",
+    ],
+)
+def test_a_helper_costs_its_cpu_time_although_eight_nodes_share_a_core(algorithm):
     with crowded_core():
-        worked = measure_work(f"{COSTLY}:{name}", nodes=8, trials=3)
+        worked = measure_work(algorithm, nodes=8, trials=3)
     # With its wait for the core, it would take eight times as long
     assert 0.95 < min(worked) / WORK_S < 4
 
@@ -61,6 +54,25 @@ def test_blocking_counts_beside_a_helper_and_within_one(name, parts):
     with crowded_core():
         worked = measure_work(f"{COSTLY}:{name}", nodes=3, trials=3)
     assert max(worked) / WORK_S > 0.8 * parts
+
+
+@on_linux
+@parametrize("wait", ["os.system", "executor", "ctypes beside a command"], nightly=WAITS)
+def test_no_wait_vanishes(wait, monkeypatch):
+    monkeypatch.setenv("WAIT", wait)
+    assert max(measure_work(f"{WAITING}:Waiting", nodes=2, trials=2)) > WAIT_S / 2
+
+
+@on_linux
+def test_hooked_functions_are_pickled_by_name():
+    script = """
+import os, pickle, subprocess, time
+from bench._support.host.helper_hooks import install_hooks
+install_hooks()
+for function in (time.sleep, os.fsync, os.fdatasync, os.waitpid, subprocess.Popen.poll):
+    assert pickle.loads(pickle.dumps(function)) is function
+"""
+    subprocess.run([sys.executable, "-c", script], cwd=ROOT, check=True)
 
 
 @on_linux
