@@ -53,6 +53,14 @@ class Server(msgspec.Struct, eq=False):
     # a context manager that moves this thread into the server's network namespace, if it has one
     inside: Callable[[], AbstractContextManager[None]] = nullcontext
 
+    @property
+    def bind_address(self) -> str:
+        """Return the one address to listen on, so that both `host` and `admin` reach it.
+
+        They differ only in a network namespace of its own, where it may listen everywhere.
+        """
+        return self.host if self.host == self.admin else "0.0.0.0"
+
 
 class View(NamedTuple):
     """A server's view of the leader."""

@@ -27,10 +27,7 @@ class Pysyncobj(System):
     ttl: float = seconds(3, 0.5, "how long a silent client keeps a lock, in seconds")
 
     def command(self, server: Server) -> list[str]:
-        host = server.host
-        if host != server.admin:  # it must listen on the admin address too
-            host = "0.0.0.0"
-        listen = f"{host}:{server.ports[0]}"
+        listen = f"{server.bind_address}:{server.ports[0]}"
         others = [it for it in server.peers if it is not server]
         addresses = [f"{it.host}:{it.ports[0]}" for it in (server, *others)]
         return python_command(__name__, "run_server", listen, self.ttl, *addresses)

@@ -49,6 +49,7 @@ class ZooKeeper(System):
             "maxSessionTimeout=40000",  # as with the default tick; a short tick would lower it
             f"dataDir={server.folder}",
             f"clientPort={server.ports[0]}",
+            f"clientPortAddress={server.bind_address}",
             *("initLimit=10", "syncLimit=5", "maxClientCnxns=0"),
             *("4lw.commands.whitelist=srvr,cons", "admin.enableServer=false", *addresses),
         )
