@@ -137,7 +137,9 @@ class System(Adapter):
     # how many ports a server needs
     wants: ClassVar[int] = 1
     # the format of a server's address for clients; `{}` stands for host and port
-    url: ClassVar[str] = "{}"
+    url: str = "{}"
+    # the environment variables with which its clients log in; never store them
+    credentials: Mapping[str, str] = {}
     # the module that `forget` needs to wipe a server; it need not be installed
     client: ClassVar[str] = ""
     # whether it elects its own leader; a single server only acts as a backend

@@ -56,7 +56,7 @@ def serve(name: str, folder: Path) -> Iterator[tuple[Servers, dict[str, str], li
     try:
         servers.wait_for_leader()
         first = servers.all[0]
-        url = system.url.format(f"{first.host}:{first.ports[0]}")
+        url = servers.system.url.format(f"{first.host}:{first.ports[0]}")
         environment = os.environ | {variable: url, "PYTHONUNBUFFERED": "1"}
         yield servers, environment, [*recipe.program.command]
     finally:

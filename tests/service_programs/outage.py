@@ -41,7 +41,7 @@ if service == "postgres":
     home = servers.all[0].folder
     assert wait_until(lambda: "ready to accept" in (home / "log").read_text(), 60)
     with (home / "data" / "pg_hba.conf").open("a") as rules:
-        rules.write("host all all 0.0.0.0/0 trust\n")
+        rules.write("host all all 0.0.0.0/0 scram-sha-256\n")
     os.kill(servers.pids[0], signal.SIGHUP)
 
 

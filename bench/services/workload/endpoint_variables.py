@@ -219,8 +219,9 @@ def endpoint_variables(name: str, url: str) -> dict[str, str]:
 
 
 def backend_variables(name: str, system: System, server: Server, url: str) -> dict[str, str]:
-    """Return the variables for a started backend: those of its own files, or else its URL."""
-    return system.write_client_config(server, name) or endpoint_variables(name, url)
+    """Return the variables for a started backend: its own files or its URL, and its password."""
+    location = system.write_client_config(server, name) or endpoint_variables(name, url)
+    return {**location, **system.credentials}
 
 
 def parse_through(text: str) -> dict[str, str]:

@@ -73,6 +73,7 @@ class RecipeReplicas(ProcessGroup):
 
     def run_replica(self, who: int) -> None:
         """Run one replica, in its forked process."""
+        os.environ.update(self.servers.system.credentials)
         recipe = self.recipe(who, self.proxy.ports[who], self.key, self.parameters)
 
         def leave(_signal: int, _frame: object) -> None:

@@ -72,6 +72,7 @@ from bench.services.harness.resolve_adapter import resolve_adapter
 from bench.services.infra.process_groups import Servers
 recipe, folder = resolve_adapter(sys.argv[1]), pathlib.Path(sys.argv[2])
 servers, tokens = Servers(recipe.service({}), recipe.service.servers, folder), []
+os.environ.update(servers.system.credentials)
 try:
     for me in range(4):
         servers.wait_for_leader()
@@ -316,12 +317,13 @@ def test_in_which_libraries_a_clock_that_is_ahead_takes_the_lock(name: str) -> N
 
 
 FOLLOWER = """
-import pathlib, subprocess, sys, time
+import os, pathlib, subprocess, sys, time
 import psycopg
 from bench.services.adapters.servers.postgres import Postgres
 from bench.services.model import wait_until
 from bench.services.infra.process_groups import Servers
 servers = Servers(Postgres({}), 1, pathlib.Path(sys.argv[2]))
+os.environ.update(servers.system.credentials)
 contend = "from bench.services.harness.resolve_adapter import resolve_adapter; import sys; "
 contend += "resolve_adapter('postgres-lock')(0, [int(sys.argv[1])], 'key', {'ttl': 0.0}).contend()"
 try:

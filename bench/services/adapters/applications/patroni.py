@@ -8,18 +8,30 @@ import json
 import re
 import sys
 from collections.abc import Mapping
+from contextlib import suppress
 from copy import copy
+from http.client import HTTPException
+from math import inf
+from pathlib import Path
 from shlex import join
 from typing import Any
 
 from algorithms.model import switch
 from algorithms.parameter import seconds
+from bench._support.host.python_command import python_command
 from bench.services.adapters.servers.etcd import Etcd
-from bench.services.adapters.servers.postgres import POSTGRES_BIN, Postgres
-from bench.services.model import Server, View, ask
+from bench.services.adapters.servers.postgres import (
+    AUTH_METHOD,
+    PASSWORD_FILE,
+    POSTGRES_BIN,
+    Postgres,
+)
+from bench.services.model import Server, View, ask, wait_until
 
-PG_HBA_RULES = ["host all all all trust", "host replication all all trust"]
-ACCOUNTS = {role: {"username": "postgres"} for role in ("superuser", "replication", "rewind")}
+PG_HBA_RULES = [f"host all all all {AUTH_METHOD}", f"host replication all all {AUTH_METHOD}"]
+ETCD_USER = "root"  # also its role; etcd requires both
+# The lowest cost: a random password needs no slow hash, which would delay each login
+ETCD_OPTIONS = "--bcrypt-cost=4"
 
 
 class Patroni(Postgres):
@@ -52,31 +64,43 @@ class Patroni(Postgres):
         self.silence = self.ttl
 
     def prepare(self, server: Server) -> None:
+        super().prepare(server)
         host, port, rest = server.host, *server.ports[:2]
-        listen = host if host == server.admin else "0.0.0.0"
+        account = {"username": "postgres", "password": self.password}
         dcs = {
             "ttl": int(self.ttl),
             "loop_wait": int(self.loop_wait),
             "synchronous_mode": self.synchronous,
         }
         postgres = {
-            "listen": f"{listen}:{port}",
+            "listen": f"{server.bind_address}:{port}",
             "connect_address": f"{host}:{port}",
             "bin_dir": str(POSTGRES_BIN),
             "data_dir": "postgres",
-            "authentication": ACCOUNTS,
+            "authentication": dict.fromkeys(("superuser", "replication", "rewind"), account),
+            "pgpass": "pgpass",  # by default it is written into the home directory
             "pg_hba": PG_HBA_RULES,
             "use_pg_rewind": True,
             # The default may delay a new replica by minutes
             "basebackup": [{"checkpoint": "fast"}],
             "parameters": {"unix_socket_directories": "", "dynamic_shared_memory_type": "mmap"},
         }
+        rest_api = {
+            "listen": f"{server.bind_address}:{rest}",
+            "connect_address": f"{host}:{rest}",
+            "authentication": account,
+        }
+        etcd = {
+            "hosts": [f"{it.host}:{it.ports[2]}" for it in server.peers],
+            "username": ETCD_USER,
+            "password": self.password,
+        }
         settings = {
             "scope": "main",
             "name": f"s{server.index}",
-            "restapi": {"listen": f"{listen}:{rest}", "connect_address": f"{host}:{rest}"},
-            "etcd3": {"hosts": [f"{it.host}:{it.ports[2]}" for it in server.peers]},
-            "bootstrap": {"dcs": dcs, "initdb": ["no-sync", {"auth": "trust"}]},
+            "restapi": rest_api,
+            "etcd3": etcd,
+            "bootstrap": {"dcs": dcs, "initdb": ["no-sync", {"auth": AUTH_METHOD}]},
             "postgresql": postgres,
         }
         (server.folder / "patroni.yml").write_text(json.dumps(settings))
@@ -86,7 +110,12 @@ class Patroni(Postgres):
         for member in members:
             member.ports, member.peers = member.ports[2:], members
         etcd = join(Etcd({}).command(members[server.index]))
-        return ["sh", "-c", f"{etcd} 2>etcd.log & exec {sys.executable} -m patroni patroni.yml"]
+        address = f"{server.admin}:{server.ports[2]}"
+        protect = join(python_command(__name__, "protect_etcd", address))
+        # Patroni hands the password to initdb in a temporary file, which a kill would leave behind
+        patroni = f"TMPDIR=$PWD exec {sys.executable} -m patroni patroni.yml"
+        script = f"{etcd} {ETCD_OPTIONS} 2>etcd.log & [ -d postgres ] || {protect} && {patroni}"
+        return ["sh", "-c", script]
 
     def view(self, server: Server) -> View:
         state = ask(f"{server.admin}:{server.ports[1]}", "/patroni")
@@ -105,3 +134,22 @@ class Patroni(Postgres):
         standbys = [member["role"] for member in members if member["state"] == "streaming"]
         all_stream = len(standbys) == len(server.peers) - 1
         return all_stream and ("sync_standby" in standbys) == self.synchronous
+
+
+def protect_etcd(address: str) -> None:
+    """Make a new etcd cluster require the password, as soon as it has a leader.
+
+    Whoever can write Patroni's keys can configure PostgreSQL, and so run commands. Every server
+    calls this; etcd refuses the steps that another one has already taken.
+    """
+    account = {"name": ETCD_USER, "password": Path(PASSWORD_FILE).read_text()}
+
+    def enable() -> bool:
+        with suppress(OSError, HTTPException):
+            ask(address, "/v3/auth/user/add", account)
+            ask(address, "/v3/auth/user/grant", {"user": ETCD_USER, "role": ETCD_USER})
+            ask(address, "/v3/auth/enable", {})
+            return "token" in ask(address, "/v3/auth/authenticate", account)
+        return False
+
+    wait_until(enable, inf, Patroni.period)  # the trial limits the time of a start

@@ -1,5 +1,6 @@
 """PostgreSQL: a single server."""
 
+import secrets
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -14,6 +15,9 @@ COUNT_CLIENT_OBJECTS = """
 SELECT (SELECT count(*) FROM pg_database WHERE datname <> 'postgres' AND NOT datistemplate)
     + (SELECT count(*) FROM pg_roles WHERE rolname <> 'postgres' AND rolname !~ '^pg_')
 """
+AUTH_METHOD = "scram-sha-256"
+PASSWORD_FILE = "password"  # in a server's directory; other users could read a command line
+INITDB_OPTIONS = f"--no-sync --username=postgres --auth={AUTH_METHOD} --pwfile={PASSWORD_FILE}"
 SERVER_OPTIONS = "-c dynamic_shared_memory_type=mmap -c log_connections=on"
 
 
@@ -23,7 +27,6 @@ class Postgres(System):
     elects = False
     programs = {str(POSTGRES_BIN / "postgres"): "apt install postgresql  # 54 MB"}
     packages: ClassVar[tuple[str, ...]] = ("psycopg",)
-    url = "postgresql://postgres@{}/postgres"
     client = "psycopg"
     user = "postgres"
     leaves_memory = True
@@ -32,9 +35,17 @@ class Postgres(System):
     def __init__(self, parameters: Mapping[str, Any]) -> None:
         super().__init__(parameters)
         self.sessions: dict[int, Any] = {}  # of the writing clients, by server
+        # A superuser can run any command under the server's account
+        self.password = secrets.token_hex(16)
+        self.url = f"postgresql://postgres:{self.password}@{{}}/postgres"
+        self.credentials = {"PGPASSWORD": self.password}
+
+    def prepare(self, server: Server) -> None:
+        server.folder.chmod(0o700)
+        (server.folder / PASSWORD_FILE).write_text(self.password)
 
     def command(self, server: Server) -> list[str]:
-        start = f"{POSTGRES_BIN}/initdb --no-sync --auth=trust --username=postgres data >/dev/null"
+        start = f"{POSTGRES_BIN}/initdb {INITDB_OPTIONS} data >/dev/null"
         run = f"exec {POSTGRES_BIN}/postgres -D data -h {server.host} -p {server.ports[0]} -k ''"
         return ["sh", "-c", f"[ -d data ] || {start} && {run} {SERVER_OPTIONS}"]
 
@@ -51,6 +62,7 @@ class Postgres(System):
             host=server.admin,
             port=server.ports[0],
             user="postgres",
+            password=self.password,
             dbname=database,
             connect_timeout=1,
             autocommit=True,

@@ -118,11 +118,11 @@ def test_a_standby_waits_for_its_backend_and_for_the_leader(name: str, folder: P
 
 @pytest.mark.nightly
 def test_an_ordinary_account_of_postgresql_can_lead(folder: Path) -> None:
-    with serve("postgres-leader", folder) as (_, environment, command):
+    with serve("postgres-leader", folder) as (servers, environment, command):
         psycopg = pytest.importorskip("psycopg")
         with psycopg.connect(environment["DATABASE_URL"], autocommit=True) as session:
-            session.execute("CREATE ROLE shop LOGIN")
-        environment["DATABASE_URL"] = environment["DATABASE_URL"].replace("postgres@", "shop@")
+            session.execute(f"CREATE ROLE shop LOGIN PASSWORD '{servers.system.password}'")
+        environment["DATABASE_URL"] = environment["DATABASE_URL"].replace("//postgres:", "//shop:")
         with start(command, environment) as leader:
             await_line(leader, "became leader")
 

@@ -67,39 +67,38 @@ def make_home(service: str, folder: Path) -> ServerPool:
     return home
 
 
-def find_port(home: ServerPool) -> int:
+def find_url(home: ServerPool) -> str:
     """Where the server of a home is, once it is ready."""
-    ((_, port),) = Endpoint("URL", home.acquire().environment["URL"]).servers
-    return port
+    return home.acquire().environment["URL"]
 
 
-def connect(port: int) -> Any:
+def connect(url: str) -> Any:
     import psycopg
 
-    return psycopg.connect(host="127.0.0.1", port=port, user="postgres", autocommit=True)
+    return psycopg.connect(url, autocommit=True)
 
 
 def test_a_server_forgets_what_the_last_strike_has_stored(folder: Path) -> None:
     need_system("postgres-lock")
     home = make_home("postgres", folder)
-    port = find_port(home)
-    with connect(port) as client:
+    url = find_url(home)
+    with connect(url) as client:
         client.execute("CREATE TABLE work (it int)")
         client.execute("SELECT pg_advisory_lock(1)")
         assert home.release() is None
-        assert find_port(home) == port  # so it did not start again
-        with connect(port) as other:
+        assert find_url(home) == url  # so it did not start again
+        with connect(url) as other:
             assert other.execute("SELECT pg_try_advisory_lock(1)").fetchone() == (True,)
             assert other.execute("SELECT to_regclass('work')").fetchone() == (None,)
             other.execute("CREATE ROLE somebody")
     home.release()
-    assert find_port(home) != port
+    assert find_url(home) != url
 
 
 def test_a_server_that_was_killed_is_named_and_replaced(folder: Path) -> None:
     need_system("redis-lock")
     home = make_home("redis", folder)
-    find_port(home)
+    find_url(home)
     (server,) = psutil.Process(home.pid).children()
     server.kill()
     # Its first thread may end before the others, and only then has the process ended. The kernel counts them;
@@ -107,7 +106,7 @@ def test_a_server_that_was_killed_is_named_and_replaced(folder: Path) -> None:
     assert wait_until(lambda: server.num_threads() == 1, 30)
     assert wait_until(lambda: server.status() == psutil.STATUS_ZOMBIE, 30)
     assert home.release().startswith("redis-0 ended by itself by SIGKILL")
-    socket.create_connection(("127.0.0.1", find_port(home))).close()
+    socket.create_connection(Endpoint("URL", find_url(home)).servers[0]).close()
     os.kill(home.pid, signal.SIGKILL)
     with pytest.raises((OSError, EOFError)):
         home.release()
