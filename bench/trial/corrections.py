@@ -41,6 +41,7 @@ class StoredTrial(NamedTuple):
     is_virtual: bool = False  # whether those had the virtual clock
     is_real: bool = False  # a real system or a recipe
     has_requests: bool = False  # as only a recipe has
+    uses_postgres: bool = False  # a PostgreSQL that the suite started
     has_detector: bool = False  # whether the suite's heartbeats ran
     is_direct: bool = False  # whether those were `heartbeat:direct`
     has_own_heartbeats: bool = False
@@ -315,6 +316,12 @@ CORRECTIONS = (
         11,
         "the latency of a first election no longer includes the elections after it",
         lambda it: it.has_spurious_election and not it.spec.node_faults,
+    ),
+    Correction(
+        11,
+        "each connection to PostgreSQL now takes two more requests, for its password",
+        lambda it: it.uses_postgres,
+        columns=("requests",),
     ),
 )
 

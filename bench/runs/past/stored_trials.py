@@ -25,7 +25,7 @@ READ_COLUMNS = (
     *("stop", "wall_s", "requests", "no_quorum", "leader_changes", "failover_s"),
     *("detector_messages", "n", "verdict", "within_model", "option_initiators"),
     *("overlay", "disconnected", "delta_s", "in_flight", "messages", "timeouts"),
-    *("error", "log_lost", "seed", "option_clock", "spurious_elections"),
+    *("error", "log_lost", "seed", "option_clock", "spurious_elections", "version"),
 )
 # Before schema 9. The guards also counted messages to crashed nodes, so `in_flight` may be lower
 OLD_GUARDS = {"in_flight": 10_000, "messages": 30_000, "timeouts": 100_000}
@@ -76,6 +76,7 @@ class TrialReader:
             is_virtual=cells["option_clock"] == Clock.VIRTUAL,
             is_real=is_real,
             has_requests=cells["requests"] is not None,
+            uses_postgres=(cells["version"] or "").startswith("postgresql"),
             has_detector=names_detector and not has_own_heartbeats,
             is_direct=DIRECT in (cells["detector"] or ""),
             has_own_heartbeats=has_own_heartbeats,

@@ -52,6 +52,7 @@ EXAMPLES = [
     *trials(dead="1", **FAILED | {"within_model": True}),
     *trials("raft", fault="none:for=60s", spurious_elections=7),
     *system_trials(fault="pause:leader,for=1s"),
+    *system_trials("postgres-lock", version="postgresql 15.8, psycopg 3.2.1"),
 ]
 SEARCHED = {"worst": ["raft"]}
 
