@@ -53,6 +53,14 @@ class Server(msgspec.Struct, eq=False):
     # a context manager that moves this thread into the server's network namespace, if it has one
     inside: Callable[[], AbstractContextManager[None]] = nullcontext
 
+    @property
+    def bind_address(self) -> str:
+        """Return the one address to listen on, so that both `host` and `admin` reach it.
+
+        They differ only in a network namespace of its own, where it may listen everywhere.
+        """
+        return self.host if self.host == self.admin else "0.0.0.0"
+
 
 class View(NamedTuple):
     """A server's view of the leader."""
@@ -129,7 +137,9 @@ class System(Adapter):
     # how many ports a server needs
     wants: ClassVar[int] = 1
     # the format of a server's address for clients; `{}` stands for host and port
-    url: ClassVar[str] = "{}"
+    url: str = "{}"
+    # the environment variables with which its clients log in; never store them
+    credentials: Mapping[str, str] = {}
     # the module that `forget` needs to wipe a server; it need not be installed
     client: ClassVar[str] = ""
     # whether it elects its own leader; a single server only acts as a backend

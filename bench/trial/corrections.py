@@ -41,6 +41,7 @@ class StoredTrial(NamedTuple):
     is_virtual: bool = False  # whether those had the virtual clock
     is_real: bool = False  # a real system or a recipe
     has_requests: bool = False  # as only a recipe has
+    uses_postgres: bool = False  # a PostgreSQL that the suite started
     has_detector: bool = False  # whether the suite's heartbeats ran
     is_direct: bool = False  # whether those were `heartbeat:direct`
     has_own_heartbeats: bool = False
@@ -320,6 +321,12 @@ CORRECTIONS = (
         11,
         "the virtual clock no longer drops a handler's wait for a command or a pool",
         lambda it: it.is_virtual and it.is_users_code,
+    ),
+    Correction(
+        11,
+        "each connection to PostgreSQL now takes two more requests, for its password",
+        lambda it: it.uses_postgres,
+        columns=("requests",),
     ),
 )
 
