@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Never
 import numpy as np
 import pandas as pd
 
+from bench._support.shared_paths import sharing
 from bench._support.text_files import expand_home
 from bench.commands.pytest_benchmark_helper import benchmark_trials
 from bench.errors import BadInputError, ElectionBenchWarning, reading
@@ -251,7 +252,8 @@ def read(folder: str | Path = "results/latest", *more: str | Path) -> Results:
 def _format_notebook_html(results: Results) -> str:
     from bench.report.page.notebook_html import format_notebook_html
 
-    return format_notebook_html(results)
+    with sharing(results.viewpoint):
+        return format_notebook_html(results)
 
 
 Results._repr_html_ = _format_notebook_html
@@ -273,13 +275,15 @@ def draw(results: Results, name: str, *, figsize: tuple[float, float] | None = N
     Raises:
         BadInputError: if the run has no such figure.
     """
+    from bench.plotting.figure_style_and_save import clean_texts
     from bench.report.plots.drawing.style import obeying_rc_params
     from bench.report.plots.render import list_figures
 
     for shown, part in list_figures(results):
         if shown.stem == name:
-            with obeying_rc_params():
+            with obeying_rc_params(), sharing(results.viewpoint):
                 figure = shown.plot(part)
+                clean_texts(figure)
             if figsize is not None:
                 figure.set_size_inches(*figsize)
             return figure
@@ -323,7 +327,8 @@ def table(
         BadInputError: if the run has no such measure, axis or value.
     """
     question = Question(measure, x, statistic, _format_selection(where))
-    return make_frame(query(results, question))
+    with sharing(results.viewpoint):
+        return make_frame(query(results, question))
 
 
 def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
@@ -355,6 +360,7 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
     Raises:
         BadInputError: as `table` does, or if more than four panels would share `ax`.
     """
+    from bench.plotting.figure_style_and_save import clean_texts
     from bench.report.plots.drawing.panel import Look
     from bench.report.plots.drawing.plain_figure import (
         choose_size,
@@ -372,14 +378,18 @@ def plot(  # noqa: PLR0913 (those of `table`, and where and how to draw)
         warnings.warn(next(describe_shortfalls(found)), ElectionBenchWarning, 2)
     if palette is not None:
         styles = recolour(styles, found, _read_palette(palette), question.algorithms)
-    if ax is not None:
-        fill_axes(ax, found, styles)
-        return ax
-    # Importing pyplot chooses a backend, which nothing else needs
-    from matplotlib import pyplot as plt
+    with sharing(results.viewpoint):
+        if ax is not None:
+            fill_axes(ax, found, styles)
+            clean_texts(ax)
+            return ax
+        # Importing pyplot chooses a backend, which nothing else needs
+        from matplotlib import pyplot as plt
 
-    figure = plt.figure(figsize=choose_size(found.panels), layout="constrained")
-    return fill_figure(figure, found.panels, Look(styles, is_guest=True))[0]
+        figure = plt.figure(figsize=choose_size(found.panels), layout="constrained")
+        first, *_ = fill_figure(figure, found.panels, Look(styles, is_guest=True))
+        clean_texts(figure)
+        return first
 
 
 def _read_palette(palette: Any) -> list[Any] | dict[str, Any]:

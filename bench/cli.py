@@ -285,6 +285,7 @@ def trace(folder: str | None, trial: int | None, out: str | None, **given: Any) 
     """
     from bench.runs.single_trial import read_trace, run_one
     from bench.runs.storage.reader import find_run
+    from bench.runs.storage.viewpoint import read_viewpoint
     from bench.trace.print_or_export import show
 
     options = given_options(given)
@@ -312,7 +313,8 @@ def trace(folder: str | None, trial: int | None, out: str | None, **given: Any) 
             "TRIAL is missing, or flags that name a point; write for example: "
             f"{format_command('trace', folder, 0)}"
         )
-    show(read_trace(find_run(folder), trial, path), path)
+    run = find_run(folder)
+    show(read_trace(run, trial, path), path, read_viewpoint(run))
 
 
 @cli.command(

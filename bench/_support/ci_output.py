@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import NamedTuple
 from xml.etree import ElementTree
 
+from bench._support.shared_paths import share_data, share_text
 from bench._support.text_files import escape_controls
 
 
@@ -31,6 +32,9 @@ def write_junit(path: Path, suite: str, cases: Sequence[JUnitCase], notes: str =
             failure.text = "\n".join(case.reasons)
     if notes:
         ElementTree.SubElement(root, "system-out").text = notes
+    for element in root.iter():
+        element.attrib = share_data(element.attrib)
+        element.text = share_data(element.text)
     xml = ElementTree.tostring(root, encoding="unicode", xml_declaration=True)
     path.write_text(escape_controls(xml), encoding="utf-8")
 
@@ -40,4 +44,4 @@ def append_markdown(path: Path, parts: Sequence[str]) -> None:
     # A blank line ends what another step wrote, even if that lacks its last line break
     gap = "\n\n" if path.is_file() and path.stat().st_size else ""
     with path.open("a", encoding="utf-8") as file:
-        file.write(gap + "\n\n".join(parts) + "\n")
+        file.write(gap + share_text("\n\n".join(parts)) + "\n")

@@ -1,6 +1,7 @@
 """Escape users' text, such as names and error messages, so that each format shows it literally.
 
 There is one function for each format. For shell commands see `shell_commands.format_argument`.
+Documents get passed on, so their text also loses its absolute paths.
 """
 
 import html
@@ -9,6 +10,7 @@ import unicodedata
 import warnings
 
 from bench._support.latex_characters import COMMANDS, UNSUPPORTED
+from bench._support.shared_paths import share_text
 from bench._support.text_files import escape_controls
 from bench.errors import ElectionBenchWarning
 
@@ -53,7 +55,7 @@ def unescape_csv(cell: str) -> str:
 
 def escape_xml(text: str) -> str:
     """Escape text for an element or an attribute of SVG."""
-    return html.escape(escape_controls(text))
+    return html.escape(escape_controls(share_text(text)))
 
 
 def escape_latex(text: str) -> str:
@@ -84,7 +86,7 @@ def escape_markdown(text: str) -> str:
 
 def quote_markdown(text: str) -> str:
     """Format text as a Markdown code span, even if it contains backticks."""
-    text = escape_controls(text).replace("\n", r"\n")
+    text = escape_controls(share_text(text)).replace("\n", r"\n")
     longest = max(map(len, re.findall("`+", text)), default=0)
     fence = "`" * (longest + 1)
     if longest:
@@ -93,4 +95,4 @@ def quote_markdown(text: str) -> str:
 
 
 def _one_line(text: str) -> str:
-    return escape_controls(" ".join(text.split()))
+    return escape_controls(" ".join(share_text(text).split()))

@@ -4,12 +4,12 @@ import os
 import re
 import shlex
 import sys
-from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 from shutil import which
 
 from bench._support.host.platforms import IS_WINDOWS
+from bench._support.shared_paths import is_sharing, passes_root, share_path, share_text
 
 NAME = "election-bench"
 PROGRAM_FILE = f"{NAME}.exe" if IS_WINDOWS else NAME
@@ -21,9 +21,22 @@ def format_program(path: str) -> str:
     found = which(program.name)
     if found is not None and Path(os.path.abspath(found)) == program:
         return program.name
+    if is_sharing():
+        return _share_program(program)
     if program.is_relative_to(Path.cwd()):
         return format_argument(program.relative_to(Path.cwd()))
     return format_argument(path)
+
+
+def _share_program(program: Path) -> str:
+    """Return how to type a program where a run was started; by name if no short way leads there."""
+    shared = share_path(program)
+    if passes_root(shared):
+        return program.name
+    if shared.parts[0] == "~":
+        # A shell expands no quoted tilde
+        return f"~/{format_argument(shared.relative_to('~').as_posix())}"
+    return format_argument(shared if shared.parent.parts else f"./{shared}")
 
 
 def read_uvx() -> list[str]:
@@ -42,7 +55,6 @@ def read_uvx() -> list[str]:
     return ["uvx", *words[3 : len(words) - given]]
 
 
-@cache
 def format_invocation() -> str:
     """Return the command that starts this program again."""
     if sys.argv[0] == NAME:
@@ -66,6 +78,8 @@ def format_invocation() -> str:
 
 def format_argument(word: object) -> str:
     """Quote one word for the shell. A `Path` never looks like an option."""
+    if is_sharing():
+        word = share_path(word) if isinstance(word, Path) else share_text(str(word))
     if isinstance(word, Path) and str(word).startswith("-"):
         word = f"./{word}"
     return quote_for_windows(str(word)) if IS_WINDOWS else shlex.quote(str(word))
@@ -91,6 +105,15 @@ def format_command(*words: object) -> str:
     In a clone it may be `.venv/bin/election-bench trace 'my run' 0`.
     """
     return f"{format_invocation()} {format_arguments(*words)}"
+
+
+def split_command(line: str) -> list[str]:
+    """Return the words that `format_arguments` has joined."""
+    try:
+        # In `quote_for_windows`, a backslash is a part of a path
+        return shlex.split(line.replace("\\", "\\\\") if IS_WINDOWS else line)
+    except ValueError:  # a manifest may be damaged
+        return line.split()
 
 
 def typed_command() -> str:

@@ -8,6 +8,7 @@ import click
 import msgspec
 
 from bench._support.progress_clock import progress_by_clock
+from bench._support.shared_paths import sharing
 from bench._support.shell_commands import typed_command
 from bench.commands.click_option_types import json_option, list_option, one_option
 from bench.errors import BadInputError
@@ -202,16 +203,22 @@ def compare(
         make_json,
     )
     from bench.runs.storage.reader import find_run
+    from bench.runs.storage.viewpoint import read_viewpoint
 
     path = Path(out) if out is not None else None
     if path is not None:
         if path.suffix not in (".svg", ".png", ".pdf"):
             raise BadInputError(f"--out: {out!r} is not an .svg, .png or .pdf file")
         check_writable("out", path)
-    found = compare_runs(find_run(first), find_run(second))
+    older = find_run(first)
+    newer = find_run(second)
+    viewpoint = read_viewpoint(newer, older)
     if markdown:
-        click.echo(format_markdown(found), nl=False)
+        with sharing(viewpoint):  # the notes of a comparison have commands, too
+            found = compare_runs(older, newer)
+            click.echo(format_markdown(found), nl=False)
     else:
+        found = compare_runs(older, newer)
         if summary := describe_algorithms(found):
             click.echo("\n".join(map(escape_controls, summary)) + "\n")
         table = changed_table(found, MAX_ROWS)
@@ -225,5 +232,6 @@ def compare(
         from bench.plotting.figure_style_and_save import save_figure
         from bench.report.compare.ratio_plot import plot_ratios_by_cell
 
-        save_figure(plot_ratios_by_cell(found), path)
+        with sharing(viewpoint):
+            save_figure(plot_ratios_by_cell(found), path)
     sys.exit(int(found.fails))

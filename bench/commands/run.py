@@ -11,6 +11,7 @@ import msgspec
 
 from bench._support.notices import print_note
 from bench._support.plural import pluralize
+from bench._support.shared_paths import sharing
 from bench._support.shell_commands import format_command
 from bench.commands.preload import Preloader, may_preload
 from bench.commands.progress import Progress, estimate_tail
@@ -26,6 +27,7 @@ from bench.runs.single_trial import repeat_with_log, rerun_trial
 from bench.runs.start_or_resume import describe_source_changes
 from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.rerun_commands import format_resume
+from bench.runs.storage.viewpoint import read_viewpoint
 from bench.runs.storage.writer import Run
 from bench.runs.sweep import store_projections, sweep
 from bench.trial.events import Log
@@ -156,7 +158,8 @@ def replay_and_show(
         kept = list[Log]()
         row, _ = rerun_trial(folder, trial, named, keep=kept.append)
         (log,) = kept
-        save(log, out)
+        with sharing(read_viewpoint(folder)):
+            save(log, out)
         click.echo(f"trace: {out.absolute()}", err=True)
     stored = next((row for row in read_rows(folder) if row.trial == trial), row)
     edits = describe_source_changes(read_manifest(folder), row.algorithm)

@@ -17,6 +17,7 @@ from bench._support.escaping import escape_markdown
 from bench._support.host.forked_call import call_in_fork
 from bench._support.notices import print_note
 from bench._support.progress_clock import note_progress
+from bench._support.shared_paths import sharing
 from bench._support.shell_commands import format_command
 from bench.commands.exit_codes import classify_error
 from bench.commands.failures import print_failures
@@ -175,8 +176,11 @@ class RunOutcome:
         if self.output.markdown:
             from bench.report.text.markdown_summary import list_markdown_parts
 
-            changes = map(escape_markdown, self.changes)
-            append_markdown(self.output.markdown, [*list_markdown_parts(self.results), *changes])
+            with sharing(self.results.viewpoint):
+                changes = map(escape_markdown, self.changes)
+                append_markdown(
+                    self.output.markdown, [*list_markdown_parts(self.results), *changes]
+                )
         if self.output.report:
             self.write_report(self.results)
 

@@ -26,6 +26,7 @@ from bench.runs.past.stored_trials import describe_corrections
 from bench.runs.single_trial import read_trace, repeat_with_log
 from bench.runs.start_or_resume import describe_source_changes
 from bench.runs.storage.reader import read_manifest, read_rows, stored_events
+from bench.runs.storage.viewpoint import read_viewpoint
 from bench.trace.print_or_export import show
 from bench.trial.algorithm_names import find_named, select_algorithms
 from bench.trial.events import Log
@@ -50,7 +51,7 @@ def trace_point(folder: Path, options: Mapping[str, Any], out: Path | None) -> N
         log = read_trace(folder, shown, out)
     else:
         log = _repeat(folder, shown, point.flags["algorithms"], _list_own_code(options))
-    show(log, out)
+    show(log, out, read_viewpoint(folder))
 
     scenario = log.scenario
     what = f"{log.label or algorithm_label(scenario.algorithm)}, n={scenario.n}, {scenario.fault}"

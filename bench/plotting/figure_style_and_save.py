@@ -9,10 +9,12 @@ import matplotlib as mpl
 from matplotlib.artist import Artist
 from matplotlib.axis import Axis
 from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
 from matplotlib.text import Text
 from matplotlib.transforms import Bbox
 
 from bench._support.atomic_write import replace_file
+from bench._support.shared_paths import share_data, share_text
 from bench._support.text_files import escape_controls
 from bench.plotting.missing_glyphs import collect_missing_glyphs, warn_of_boxes
 
@@ -50,13 +52,17 @@ FIGURE_STYLE |= {
 GREY = "#555555"
 
 
-def show_controls(artist: Artist) -> None:
-    """Replace the control characters in a figure's texts, for which no font has glyphs."""
+def clean_texts(artist: Artist) -> None:
+    """Rid a figure of absolute paths, and of control characters, for which no font has glyphs."""
     if isinstance(artist, Text):
-        artist.set_text(escape_controls(artist.get_text()))
+        artist.set_text(escape_controls(share_text(artist.get_text())))
+    artist.set_gid(share_data(artist.get_gid()))
+    artist.set_url(share_data(artist.get_url()))
+    if isinstance(artist, Line2D):  # for a legend that is made later
+        artist.set_label(share_data(artist.get_label()))
     # Listing an axis's children computes its ticks, and drawing writes their labels anew anyway
     for child in [artist.label] if isinstance(artist, Axis) else artist.get_children():
-        show_controls(child)
+        clean_texts(child)
 
 
 def save_figure(figure: Figure, path: Path, crop: Bbox | None = None) -> None:
@@ -75,7 +81,7 @@ def save_figure(figure: Figure, path: Path, crop: Bbox | None = None) -> None:
         style = FIGURE_STYLE | {"text.hinting": "none"}
     drawn = BytesIO()
     with mpl.rc_context(style), collect_missing_glyphs() as missing:
-        show_controls(figure)
+        clean_texts(figure)
         figure.savefig(drawn, format=path.suffix[1:], bbox_inches=crop, **options)
     replace_file(path, drawn.getvalue())
     if missing:
@@ -96,7 +102,7 @@ def format_svg(figure: Figure, letters: bool = False) -> str:
         mpl.rc_context(FIGURE_STYLE | {"svg.fonttype": fonts}),
         collect_missing_glyphs() as missing,
     ):
-        show_controls(figure)
+        clean_texts(figure)
         figure.savefig(text, format="svg", metadata=dated)
         # The layout is final. With the engine "none", each file would be drawn twice
         figure.set_layout_engine(None)

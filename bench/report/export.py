@@ -9,6 +9,7 @@ from matplotlib.figure import Figure
 
 from bench._support.atomic_write import replace_file
 from bench._support.escaping import escape_markdown
+from bench._support.shared_paths import sharing
 from bench._support.text_files import check_writable
 from bench.errors import BadInputError
 from bench.plotting.figure_style_and_save import save_figure
@@ -85,15 +86,17 @@ def export(
 
     That describes the plot, if there is one: it may have fewer panels than a table.
     """
-    table = query(load_results(*runs), question)
+    results = load_results(*runs)
+    table = query(results, question)
     described = table
-    for path in paths:
-        if path.suffix in PLOT_SUFFIXES:
-            save_figure(_plot(table, question.kind, size), path)
-            described = _select_drawn(table, question.kind, size)
-        else:
-            replace_file(path, _format_table(table, path).encode())
-    return format_whole_caption(described)
+    with sharing(results.viewpoint):
+        for path in paths:
+            if path.suffix in PLOT_SUFFIXES:
+                save_figure(_plot(table, question.kind, size), path)
+                described = _select_drawn(table, question.kind, size)
+            else:
+                replace_file(path, _format_table(table, path).encode())
+        return format_whole_caption(described)
 
 
 def _select_drawn(table: AxisTable, kind: str, size: Size | None) -> AxisTable:

@@ -29,6 +29,7 @@ from bench.runs.storage.reader import (
     read_rows,
     stored_events,
 )
+from bench.runs.storage.viewpoint import locate_start
 from bench.runs.storage.writer import Run
 from bench.trial.corrections import CORRECTIONS, Correction
 from bench.trial.events import Log
@@ -212,6 +213,7 @@ def store_joined(folders: Sequence[Path], out: str, command: str) -> Run:
     assert joined.manifest.settings is not None
     folder = Path(out) if out else choose_folder(joined.manifest.settings)
     manifest = msgspec.structs.replace(joined.manifest, run=folder.name, command=command)
+    manifest.started_in = locate_start(folder)
     run = Run.create(folder, manifest.as_stored())
     rows = sorted(joined.rows, key=lambda row: row.trial)
     run.fill(rows, joined.kinds, joined.logs)

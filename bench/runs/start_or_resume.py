@@ -25,6 +25,7 @@ from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.projection.find_costs import find_costs
 from bench.runs.storage.manifest import Earlier, Machine, Manifest
 from bench.runs.storage.reader import read_manifest, read_rows
+from bench.runs.storage.viewpoint import locate_start
 from bench.runs.storage.writer import Run
 from bench.trial.labels import (
     declared_labels,
@@ -52,6 +53,7 @@ def start_run(settings: Settings, out: str, command: str) -> Run:
         run=folder.name,
         created=time.strftime("%Y-%m-%dT%H:%M:%S%z"),
         command=command,
+        started_in=locate_start(folder),
         settings=settings,
         sources=code.sources,
         bases=code.bases,

@@ -6,6 +6,7 @@ from typing import Any
 import msgspec
 
 from algorithms.model import Position
+from bench._support.shared_paths import share_json
 from bench.trace.narration import describe_events
 from bench.trace.spans import list_spans
 from bench.trial.events import Log
@@ -35,9 +36,7 @@ def format_perfetto(log: Log) -> bytes:
         *_list_flows(log),
         *_list_spans(log),
     ]
-    return msgspec.json.encode(
-        {"traceEvents": entries, "displayTimeUnit": "ms", "otherData": about}
-    )
+    return share_json({"traceEvents": entries, "displayTimeUnit": "ms", "otherData": about})
 
 
 def _name_processes(log: Log) -> Iterator[TraceEntry]:

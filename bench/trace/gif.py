@@ -16,6 +16,7 @@ from matplotlib.text import Text
 from PIL import Image
 
 from algorithms.model import Id
+from bench._support.shared_paths import share_text
 from bench.plotting.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.trace.diagram import CRASH_COLOUR, INK, KIND_COLOURS
 from bench.trace.playback import make_playback
@@ -123,13 +124,13 @@ def draw_step(axis: Axes, playback: Playback, places: Sequence[Point], step: int
 
     all_messages = sum(flight.counts for flight in playback.flights)
     counts = f"{sum(flight.counts for flight in sent)} of {all_messages} messages"
-    title = textwrap.shorten(playback.title, MAX_TITLE, placeholder=" …")
+    title = textwrap.shorten(share_text(playback.title), MAX_TITLE, placeholder=" …")
     axis.text(-1.34, 1.43, title, weight="bold", size=10, va="top")
     axis.text(1.34, 1.43, counts, size=8.5, color=GREY, ha="right", va="top")
     draw_note(axis, playback.steps[:step], leadership)
     if latest.mark == "wrong":
         text = text.partition("\n")[0]
-    said = textwrap.fill(text.replace("\n", ". "), 62, max_lines=2)
+    said = textwrap.fill(share_text(text).replace("\n", ". "), 62, max_lines=2)
     axis.text(-1.34, -1.35, said, size=9.5, va="top", linespacing=1.3)
 
 
@@ -142,7 +143,7 @@ def draw_note(axis: Axes, steps: Sequence[PlaybackStep], leadership: Leadership)
         return
     colour = INK if leadership.stale else CRASH_COLOUR
     box = {"facecolor": WHITE, "edgecolor": colour}
-    words = textwrap.fill(text, 32)
+    words = textwrap.fill(share_text(text), 32)
     axis.text(0, 0, words, size=9, color=colour, ha="center", va="center", bbox=box)
 
 

@@ -8,8 +8,7 @@ draws live elections.
 from pathlib import Path
 from typing import Any
 
-import msgspec
-
+from bench._support.shared_paths import share_json
 from bench.trace.playback import make_playback
 from bench.trial.events import Log
 
@@ -31,7 +30,7 @@ def fill_template(template: Path, data: Any) -> str:
 
 def format_script_data(data: Any) -> str:
     """Return data as JSON for a script element, with `<` escaped so that it cannot end it."""
-    return msgspec.json.encode(data).decode().replace("<", "\\u003c")
+    return share_json(data).decode().replace("<", "\\u003c")
 
 
 def format_player(log: Log) -> str:

@@ -6,6 +6,7 @@ import click
 
 from bench._support.atomic_write import replace_file
 from bench._support.plural import pluralize
+from bench._support.shared_paths import Viewpoint, share_text, sharing
 from bench.errors import BadInputError
 from bench.trace.causes import list_causes
 from bench.trace.exports import format_perfetto, format_shiviz
@@ -79,12 +80,13 @@ def _list_closing_lines(log: Log) -> list[str]:
     return lines
 
 
-def show(log: Log, out: Path | None) -> None:
+def show(log: Log, out: Path | None, viewpoint: Viewpoint | None = None) -> None:
     """Print a trial as text, or write it to a file and print the path of that file."""
     if out is None:
         click.echo(format_trace(log), nl=False)
     else:
-        save(log, out)
+        with sharing(viewpoint):
+            save(log, out)
         click.echo(out.absolute())
 
 
@@ -99,7 +101,7 @@ def save(log: Log, out: Path) -> None:
     try:
         match out.suffix:
             case ".txt":
-                data = format_trace(log).encode()
+                data = share_text(format_trace(log)).encode()
             case ".html":
                 from bench.trace.player import format_player
 
@@ -111,7 +113,7 @@ def save(log: Log, out: Path) -> None:
             case ".json":
                 data = format_perfetto(log)
             case ".log":
-                data = format_shiviz(log).encode()
+                data = share_text(format_shiviz(log)).encode()
             case _:
                 from bench.plotting.figure_style_and_save import save_figure
                 from bench.trace.diagram import plot_space_time

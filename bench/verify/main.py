@@ -13,6 +13,7 @@ import msgspec
 from algorithms.model import Id
 from algorithms.parameter import declared_properties
 from bench._support.plural import pluralize
+from bench._support.shared_paths import sharing
 from bench._support.verdict import Decision
 from bench._support.verdict_output import conclude
 from bench.engines.extremes.searched_ids import arrange_ids
@@ -372,7 +373,8 @@ def report_counterexample(violation: Violation, write: Write, found: str = "") -
     trace = format_counterexample(walk, system.ids)
     command = violation.again
     log = make_counterexample_log(walk, system)
-    drawn = draw_counterexample(options, log, f"{trace}\n\n{command}\n")
+    with sharing():
+        drawn = draw_counterexample(options, log, f"{trace}\n\n{violation.again}\n")
     write(says)
     if not violation.is_within_model:
         why = "the algorithm's model is synchronous, and here timers may be late"

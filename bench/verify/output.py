@@ -4,6 +4,7 @@ from collections.abc import Callable
 from pathlib import Path
 from textwrap import fill
 
+from bench._support.shared_paths import share_text
 from bench.trial.events import Log
 from bench.trial.scenario import Scenario
 from bench.verify.options import VerifyOptions
@@ -55,7 +56,7 @@ def save_files(log: Log, stem: Path, text: str) -> list[str]:
 
     stem.parent.mkdir(parents=True, exist_ok=True)
     # Not `with_suffix`: the name of a program may have a dot
-    Path(f"{stem}.txt").write_text(text, encoding="utf-8")
+    Path(f"{stem}.txt").write_text(share_text(text), encoding="utf-8")
     drawn = {".svg": "drawn", ".html": "to step through"}
     for suffix in drawn:
         save(log, Path(f"{stem}{suffix}"))

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from algorithms.model import Id
 from bench._support.plural import pluralize
+from bench._support.shared_paths import sharing
 from bench._support.verdict import Decision
 from bench.engines.base.node_state_history import replay_states
 from bench.engines.simulate.engine import SimulateEngine
@@ -160,7 +161,9 @@ def report_timeline(options: VerifyOptions, trial: TimelineTrial, write: Write) 
         lines.append(f"{INDENT}the failure detector, which uses heartbeats, suspects a live node")
     lines += [INDENT + it for it in list_timing_hints(row.algorithm, row.false_suspicions)]
     story = "\n".join([*lines, f"{INDENT}WRONG: {details}"])
-    drawn = draw_counterexample(options, log, f"{story}\n\n{command}\n")
+    with sharing():
+        text = f"{story}\n\n{replay_command(scenario, engine.name)}\n"
+    drawn = draw_counterexample(options, log, text)
     write(f"{scenario.algorithm}  n={scenario.n}  ids {row.ids}: {what}, in this timeline")
     write(f"\n{INDENT}".join((story, *drawn, f"again: {command}")))
     if row.stop == StopReason.HORIZON and not row.violations:

@@ -9,6 +9,7 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 
+from bench._support.shared_paths import share_text
 from bench.plotting.figure_style_and_save import FIGURE_STYLE, GREY
 from bench.report.compare.comparison import (
     TIME_COLUMNS,
@@ -58,7 +59,7 @@ def plot_ratios_by_cell(comparison: Comparison) -> Figure:
     names = []
     for algorithm, parameters, n in rows:
         names.append(f"{name_algorithm(comparison, algorithm, parameters)}, n = {n}")
-    panels[0].set_yticks(range(len(rows)), names)
+    panels[0].set_yticks(range(len(rows)), [*map(share_text, names)])
     panels[0].set_ylim(len(rows) - 0.4, -0.6)
     title = "Ratio of times, with 95% confidence interval"
     figure.suptitle(title, x=0.01, ha="left", weight="bold")
@@ -76,7 +77,7 @@ def _title_panel(comparison: Comparison, fault: str) -> str:
     """Name a fault as the table does, in lines that fit a panel."""
     # A panel has all cells of its fault, so it names no dead nodes
     any_cell = CellKey("", "", 0, fault, "")
-    return textwrap.fill(name_fault(comparison, any_cell), MAX_TITLE_CHARS)
+    return textwrap.fill(share_text(name_fault(comparison, any_cell)), MAX_TITLE_CHARS)
 
 
 def _list_plot_rows(changes: list[ComparedValue]) -> list[tuple[str, str, int]]:

@@ -24,6 +24,7 @@ from typing import Any, ClassVar, Concatenate, ParamSpec, TypeVar, cast
 import pandas as pd
 
 from bench._support.plural import pluralize
+from bench._support.shared_paths import Viewpoint
 from bench.engines.base.interface import PageSection
 from bench.report.data.cell_table import GroupedTrials, tabulate_cells
 from bench.report.data.conditions import BARE_PIPES, ONE_INITIATOR, Conditions, name_detector
@@ -43,6 +44,7 @@ from bench.report.data.summary_frames import make_summary, make_system_summary
 from bench.report.data.upgrade import Past
 from bench.runs.projection.projections import Projections
 from bench.runs.storage.manifest import Manifest
+from bench.runs.storage.viewpoint import find_viewpoint
 from bench.trial.faults.spec import read_fault
 from bench.trial.format_names_and_units import disambiguating_files
 from bench.trial.labels import is_one_shot, name_services
@@ -171,6 +173,12 @@ class Results:
     def metadata(self) -> Manifest:
         """Return what was run, with which code, and on which machine."""
         return Manifest.parse(self.manifest)
+
+    @property
+    def viewpoint(self) -> Viewpoint:
+        """Return the place from which shared files spell the paths of this run."""
+        older = [self.before.metadata] if self.before else []
+        return find_viewpoint(self.folder, self.metadata, *older)
 
     def list_property_columns(self) -> list[str]:
         """List the columns of `trials` for node properties, such as `leader_battery`, by name."""

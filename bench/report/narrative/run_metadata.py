@@ -8,7 +8,7 @@ import pandas as pd
 from msgspec.structs import replace
 
 import bench.services as services
-from bench._support.shell_commands import format_argument, format_arguments, format_invocation
+from bench._support.shell_commands import format_command
 from bench.engines.base.interface import Settings
 from bench.report.data.grouping import (
     depends_on_delta,
@@ -19,6 +19,7 @@ from bench.report.data.grouping import (
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import format_busy_hosts, list_host_facts
 from bench.runs.storage.python_call import UNKNOWN_CALL
+from bench.runs.storage.rerun_commands import format_again
 from bench.trial.failure_detector import Detector
 from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
@@ -35,19 +36,10 @@ from bench.trial.parameter_units import split_parameters
 MAX_OTHER_LOAD = 0.25  # cores that other processes may use before a machine counts as busy
 
 
-def format_run_path(folder: Path) -> str:
-    """Format a run's directory as a command argument."""
-    return format_argument(shorten_run_path(folder))
-
-
 def shorten_run_path(folder: Path) -> Path:
-    """Return a run's directory relative to `results/` or the current one, if it lies there."""
-    if folder.parent.name == "results":
-        folder = Path("results", folder.name)
+    """Return a run's directory relative to the current one, if it lies there."""
     here = Path.cwd()
-    if folder.is_relative_to(here):
-        folder = folder.relative_to(here)
-    return folder
+    return folder.relative_to(here) if folder.is_relative_to(here) else folder
 
 
 def format_repeat(results: Results) -> str | None:
@@ -56,7 +48,7 @@ def format_repeat(results: Results) -> str | None:
     if has_constants(manifest.sources):
         return None
     if manifest.command != UNKNOWN_CALL and not manifest.old_defaults:
-        return manifest.command
+        return format_again(manifest.command)
     settings = manifest.settings
     if settings is None:
         return None
@@ -64,8 +56,7 @@ def format_repeat(results: Results) -> str | None:
     planned = max(grid.trials for grid in settings.grids)
     if results.trials["rep"].max() + 1 != planned:
         return None
-    own = format_arguments(*settings.algorithm_arguments)
-    return f"{format_invocation()} replay {format_run_path(results.folder)} {own}".rstrip()
+    return format_command("replay", shorten_run_path(results.folder), *settings.algorithm_arguments)
 
 
 def list_facts(results: Results) -> list[tuple[str, str]]:

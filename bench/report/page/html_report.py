@@ -5,7 +5,8 @@ from typing import Any
 
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.plural import pluralize
-from bench._support.shell_commands import format_command, format_invocation
+from bench._support.shared_paths import sharing
+from bench._support.shell_commands import format_command
 from bench.report.compare.by_algorithm import describe_algorithms
 from bench.report.compare.comparison import Comparison
 from bench.report.compare.output import judge_comparison
@@ -17,12 +18,10 @@ from bench.report.data.winners import list_measures
 from bench.report.narrative.hosts_network import describe_network
 from bench.report.narrative.run_metadata import (
     format_repeat,
-    format_run_path,
     list_facts,
     list_left_out,
     list_meanings,
     list_reasons,
-    shorten_run_path,
 )
 from bench.report.page.all_cells import suggest_filter, tabulate_everything
 from bench.report.page.embedded_traces import pack_traces
@@ -74,7 +73,7 @@ def _suggest_trace(results: Results) -> str:
     shown = cells.valid.iloc[0]
     points = list_points(results.select(results.trials["n"] == shown["n"]))
     (point,) = (it for it in points if shown["trial"] in it.trials)
-    return format_command("trace", shorten_run_path(results.folder), *name_point(point, points))
+    return format_command("trace", results.folder, *name_point(point, points))
 
 
 def _describe_run(results: Results) -> str:
@@ -171,7 +170,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "meanings": list_meanings(results),
         "facts": list_facts(results),
         "command": format_repeat(results),
-        "rebuild": f"{format_invocation()} report {format_run_path(results.folder)}",
+        "rebuild": format_command("report", results.folder),
         "calibration": _tabulate_calibration(results),
     }
 
@@ -202,18 +201,19 @@ def build_report(
         against = read_against(against.resolve(), run)
     results = run if against is None else against.overlaid
     folder = results.folder
-    with draw_in_background(results, every) as wait:
-        context = _make_context(results, advice)
-        context["comparison"] = against and _view_comparison(against.comparison)
-        write_summary(results)
-        context["figures"] = group_by_place(wait())
-    if every:
-        _write_race(folder, context["matrices"])
-    drawn = (folder / "figures").glob("*.[ps][nv]g")
-    context["files"] = sorted(file.name for file in drawn)
+    with sharing(results.viewpoint):
+        with draw_in_background(results, every) as wait:
+            context = _make_context(results, advice)
+            context["comparison"] = against and _view_comparison(against.comparison)
+            write_summary(results)
+            context["figures"] = group_by_place(wait())
+        if every:
+            _write_race(folder, context["matrices"])
+        drawn = (folder / "figures").glob("*.[ps][nv]g")
+        context["files"] = sorted(file.name for file in drawn)
 
-    page = folder / "report.html"
-    replace_file(page, render_page(context).encode())
+        page = folder / "report.html"
+        replace_file(page, render_page(context).encode())
     return page
 
 

@@ -7,6 +7,7 @@ from typing import Any
 
 import jinja2
 
+from bench._support.shared_paths import share_text
 from bench.report.page.page_views import HELPERS, style_column
 from bench.report.page.sort_ranks import rank_entries, rank_names
 from bench.report.table.grids import Grid
@@ -21,6 +22,11 @@ BEFORE_UNIT = re.compile(r"(?<=\d) (?=m?s\b)")
 def _format_heading(text: str) -> str:
     """Capitalize a heading, and keep each number on the line of its unit."""
     return BEFORE_UNIT.sub("\xa0", capitalize_title(text))
+
+
+def _share_value(value: object) -> object:
+    """Respell the paths in a value before it is escaped. Markup has had its turn."""
+    return value if hasattr(value, "__html__") else share_text(str(value))
 
 
 def render_page(context: dict[str, Any]) -> str:
@@ -38,6 +44,7 @@ def _make_environment() -> jinja2.Environment:
     environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader(TEMPLATES),
         autoescape=True,
+        finalize=_share_value,
         undefined=jinja2.StrictUndefined,
     )
     environment.filters |= {"sentence": _format_heading, "style_column": style_column}

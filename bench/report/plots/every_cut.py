@@ -4,6 +4,7 @@ from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.patches import Patch
 
+from bench._support.shared_paths import share_text
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import ReportFigure, make_figure
 from bench.report.table.cut_chart import (
@@ -29,7 +30,7 @@ def plot_every_cut(cuts: Results, number: int = -1) -> Figure:
     figure, (axes,) = make_figure(chart.title, subtitle, handles, 1, size)
     for row, bar in enumerate(chart.bars):
         _draw_bar(axes, row, bar)
-    axes.set_yticks(range(len(chart.bars)), [bar.label for bar in chart.bars])
+    axes.set_yticks(range(len(chart.bars)), [share_text(bar.label) for bar in chart.bars])
     axes.set(xlim=(0, 1), ylim=(len(chart.bars) - 0.5, -0.5), xticks=[], frame_on=False)
     axes.tick_params(length=0)
     axes.grid(False)

@@ -16,6 +16,7 @@ import pandas as pd
 from matplotlib.figure import Figure
 
 from bench._support.atomic_write import make_folder, replace_file
+from bench._support.shared_paths import sharing
 from bench.plotting.figure_style_and_save import FIGURE_STYLE, save_figure
 from bench.plotting.missing_glyphs import collect_missing_glyphs
 from bench.report.data.figure_subsets import select_by_size
@@ -65,6 +66,12 @@ DRAWN_MEASURES = {"messages": MESSAGES, "latency": LATENCY}  # under each fault
 def write_paper(results: Results) -> Path:
     """Write the figures, tables and captions of a run for a paper, and return their directory."""
     folder = make_folder(results.folder / "paper")
+    with sharing(results.viewpoint):
+        _write_files(folder, results)
+    return folder
+
+
+def _write_files(folder: Path, results: Results) -> None:
     book = results.textbook.main
     systems = choose_systems(results.systems)
     sweeps = list_sweep_tables(results)
@@ -92,7 +99,6 @@ def write_paper(results: Results) -> Path:
     replace_file(folder / "floats.tex", "\n".join(floats).encode())
     if book.has_downtime:
         _write_failovers(folder, results, {*(part.stem for part in tables), *drawn})
-    return folder
 
 
 def _write_figure(folder: Path, stem: str, version: AxisTable | Excerpt) -> str:

@@ -11,6 +11,7 @@ from matplotlib.figure import Figure
 from matplotlib.patches import Patch, Rectangle
 from matplotlib.transforms import offset_copy
 
+from bench._support.shared_paths import share_text
 from bench.plotting.figure_style_and_save import GREY
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import make_panel_figure
@@ -104,7 +105,7 @@ def _draw_panel(axes: Axes, strips: Sequence[Strip]) -> None:
     before = PADDING * length
     after = length + before
 
-    axes.set_yticks(range(len(strips)), [strip.label for strip in strips])
+    axes.set_yticks(range(len(strips)), [share_text(strip.label) for strip in strips])
     axes.set(xlim=(-before / 1e6, after / 1e6), ylim=(len(strips) - 0.5, -0.5))
     axes.set_xlabel(strips[0].log.clock if strips[0].log.settled else "time (ms)")
     axes.locator_params(axis="x", nbins=5, steps=[1, 2, 5, 10])

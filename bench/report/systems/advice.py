@@ -5,7 +5,7 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from bench._support.shell_commands import format_invocation
+from bench._support.shell_commands import format_command
 from bench.report.data.ranking import tied_for_best
 from bench.report.data.results import Results
 from bench.report.systems.claims import Advice, Claim, NotFaster, NotRecommended
@@ -23,7 +23,7 @@ SERVICE_QUESTION = "Which election should my service use?"
 
 # Commands that measure what an answer lacks
 SERVICE_FAULTS = "leader-crash,pause:leader"
-SERVICE_RUN = f"{format_invocation()} run -a etcd-lease,redis-lock -n 3 -f {SERVICE_FAULTS}"
+SERVICE_RUN = ("run", "-a", "etcd-lease,redis-lock", "-n", 3, "-f", SERVICE_FAULTS)
 
 
 class AnsweredQuestion(NamedTuple):
@@ -47,7 +47,7 @@ def answer_service(results: Results) -> AnsweredQuestion:
         stored = load_stored()
         if stored is None:
             text = "This run has no lock or lease that can be compared, and none is stored"
-            return AnsweredQuestion(SERVICE_QUESTION, text, SERVICE_RUN)
+            return AnsweredQuestion(SERVICE_QUESTION, text, format_command(*SERVICE_RUN))
         recipes = rate_recipes(stored)
         source = f" (stored comparison {format_stored(stored)})"
 

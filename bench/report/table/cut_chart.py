@@ -8,6 +8,7 @@ from typing import NamedTuple
 import pandas as pd
 
 from bench._support.plural import pluralize
+from bench._support.shared_paths import is_sharing
 from bench._support.shell_commands import format_command
 from bench.report.data.results import Results, once
 from bench.report.narrative.run_metadata import shorten_run_path
@@ -156,9 +157,14 @@ def list_cut_notes(cuts: Results) -> list[str]:
     return [f"A shape is a set of links, cut in both directions. {caveats}"]
 
 
-@once
 def list_cut_charts(cuts: Results) -> list[CutChart]:
     """Return a chart for each size of `Results.cuts`."""
+    return _make_charts(cuts, is_sharing())
+
+
+@once
+def _make_charts(cuts: Results, _is_shared: bool) -> list[CutChart]:
+    """Make the charts once for the terminal and once for files, since their commands differ."""
     return [_make_chart(cuts, trials) for _, trials in cuts.valid.groupby("n")]
 
 

@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
+from bench._support.shared_paths import share_data, share_text
 from bench.errors import BadInputError
 from bench.report.data.axes import Axis, Coordinates, find_axes
 from bench.report.data.figure_subsets import name_settings
@@ -233,7 +234,7 @@ def make_frame(table: AxisTable) -> pd.DataFrame:
     for point in (point for panel in table.panels for point in panel.points):
         options = coordinates.cells[point.key] | {"n": point.key.n}
         row = {_name_column(axis): options.get(axis.name) for axis in axes}
-        rows.append(row | _list_fields(point))
+        rows.append(share_data(row | _list_fields(point)))
     frame = pd.DataFrame(rows)
     for axis in axes:
         if axis.distributions:  # beside its mean
@@ -241,7 +242,7 @@ def make_frame(table: AxisTable) -> pd.DataFrame:
             frame.insert(list(frame).index(means.name), axis.name, means.map(axis.spell))
     if "latency_ms" in frame and "delay_ms" not in frame:
         frame["delay_ms"] = frame["latency_ms"]  # its name while it was a fault on real processes
-    frame.attrs["caption"] = format_whole_caption(table)
+    frame.attrs["caption"] = share_text(format_whole_caption(table))
     return frame
 
 

@@ -13,6 +13,7 @@ import pandas as pd
 
 from bench._support.atomic_write import replace_file
 from bench._support.escaping import escape_csv, pad_decimals
+from bench._support.shared_paths import share_text
 from bench._support.text_files import decode_text
 from bench.errors import ElectionBenchWarning
 from bench.report.data.axes import Value, find_axes
@@ -99,7 +100,7 @@ def format_csv(frame: pd.DataFrame) -> str:
 def _format_value(value: object) -> object:
     if isinstance(value, float):
         return pad_decimals(f"{value:.10g}")
-    return escape_csv(value) if isinstance(value, str) else value
+    return escape_csv(share_text(value)) if isinstance(value, str) else value
 
 
 def _list_records(part: Results) -> Iterator[Record]:

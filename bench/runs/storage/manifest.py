@@ -83,6 +83,7 @@ class Manifest(Struct):
     run: str = ""
     created: str = ""
     command: str = ""
+    started_in: str | None = None  # the working directory of that command, seen from the run
     # Whether that named no profile when this still meant other conditions than `default`
     old_defaults: bool | None = None
     settings: Settings | None = None

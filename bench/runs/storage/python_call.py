@@ -2,8 +2,10 @@
 
 import ast
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import PurePath
 
+from bench._support.shared_paths import share_data
 from bench.trial.loader.name_classes import name_class
 
 # In place of a call that cannot be written down; earlier versions stored it for every call
@@ -17,6 +19,16 @@ def format_call(keywords: Mapping[str, object]) -> str:
         return UNKNOWN_CALL
     arguments = ", ".join(f"{name}={code}" for name, code in given.items())
     return f"import election_bench as eb; eb.run({arguments})"
+
+
+def restate_call(code: str) -> str:
+    """Return a stored call for a shared file, without `out`. Any other text stays as it is."""
+    with suppress(SyntaxError, ValueError):
+        match ast.parse(code).body:
+            case [ast.Import(), ast.Expr(ast.Call(keywords=keywords))]:
+                given = {str(it.arg): ast.literal_eval(it.value) for it in keywords}
+                return format_call(share_data(given) | {"out": None})
+    return code
 
 
 def _simplify(value: object) -> object:

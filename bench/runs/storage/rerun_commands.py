@@ -1,10 +1,26 @@
 """Format the commands that resume a run or replay a trial, from what its manifest says."""
 
+import re
 from pathlib import Path
 
-from bench._support.shell_commands import format_command
+from bench._support.shell_commands import NAME, format_command, split_command
 from bench.runs.engine_registry import get_engine
 from bench.runs.storage.manifest import Manifest
+from bench.runs.storage.python_call import restate_call
+
+
+def format_again(stored: str) -> str:
+    """Return a stored command or call without its `--out`, which holds a run by now."""
+    if not stored.startswith(f"{NAME} "):
+        return restate_call(stored)
+    kept = []
+    words = iter(split_command(stored)[1:])
+    for word in words:
+        if word in ("-o", "--out"):
+            next(words, None)
+        elif not re.match("-o|--out=", word):
+            kept.append(word)
+    return format_command(*kept)
 
 
 def format_resume(folder: Path, manifest: Manifest, *options: str) -> str:

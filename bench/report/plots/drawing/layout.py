@@ -19,6 +19,7 @@ from matplotlib.text import Text
 from matplotlib.ticker import FixedLocator, LogLocator, NullLocator
 from matplotlib.transforms import offset_copy
 
+from bench._support.shared_paths import share_text
 from bench.plotting.figure_style_and_save import GREY
 from bench.report.data.aggregates import tally_trials
 from bench.report.data.grouping import CELL_COLUMNS
@@ -249,7 +250,7 @@ def wrap_text(text: str, width: int) -> str:
     There is no break around an equals sign, or between a number and its unit.
     """
     inseparable = r" = |(?<=\d) (?=m?s\b)"
-    joined = re.sub(inseparable, lambda found: found[0].replace(" ", "\xa0"), text)
+    joined = re.sub(inseparable, lambda found: found[0].replace(" ", "\xa0"), share_text(text))
     lines = textwrap.wrap(joined, width, break_on_hyphens=False)
     return "\n".join(lines).replace("\xa0", " ")
 

@@ -10,6 +10,7 @@ from matplotlib.axes import Axes
 from matplotlib.axis import Axis as Ruler
 from matplotlib.ticker import FixedLocator, LogLocator, MaxNLocator, NullLocator
 
+from bench._support.shared_paths import share_data
 from bench.errors import ElectionBenchWarning
 from bench.report.data.axes import Axis
 from bench.report.plots.drawing.layout import format_tick, set_ticks
@@ -149,6 +150,7 @@ def is_unused(ruler: Ruler) -> bool:
 
 def place_rows(axes: Axes, labels: Sequence[str]) -> list[float]:
     """Return the y of each label. A label that the axes have, also if shared, keeps its row."""
+    labels = share_data(labels)
     ruler: Any = axes.yaxis
     if not isinstance(ruler.get_major_locator(), FixedLocator) or ruler.units is not None:
         ruler.update_units(labels)

@@ -11,6 +11,8 @@ from matplotlib.backend_bases import RendererBase
 from matplotlib.collections import CircleCollection
 from matplotlib.transforms import IdentityTransform, Transform
 
+from bench._support.shared_paths import share_text
+
 MAX_RADIUS = 7  # points; of the area in which the pointer shows a tooltip
 MIN_DISTANCE = 4  # points; closer markers overlap, and share their tooltips
 
@@ -62,7 +64,7 @@ def add_tooltips(
     points = []
     for across, up, text in zip(x, y, texts, strict=True):
         if np.isfinite(across) and np.isfinite(up):
-            points.append((transform or axes.transData, (across, up), text))
+            points.append((transform or axes.transData, (across, up), share_text(text)))
     if not points:
         return
     tooltips = next((it for it in axes.artists if isinstance(it, Tooltips)), None)

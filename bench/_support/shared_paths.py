@@ -1,0 +1,151 @@
+"""Keep absolute paths out of the files that users pass on, such as pages, figures and tables.
+
+A path is spelled from the directory in which its run was started, or from `~`, so that it still
+works there. Each format calls `share_text` where it takes text in: see `escaping.py`.
+"""
+
+import os
+import re
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from functools import lru_cache
+from pathlib import Path, PurePath, PureWindowsPath
+from typing import Any, NamedTuple
+
+import msgspec
+
+# A path begins a word, or follows a short option as in `-o/tmp/run`
+BEFORE_PATH = r"(?:(?<![\w.~/\\…+)\]}*-])|(?<=\s-[a-z])|(?<=^-[a-z]))"
+ROOT_OR_PARENT = r"[A-Za-z]:|\.\.|(?=/)"
+PART = r"""[/\\]{1,2}[^\s/\\'"`<>|,:;=()\[\]]+"""  # `repr` doubles a backslash
+
+
+class Viewpoint(NamedTuple):
+    """The place from which paths are spelled."""
+
+    start: Path  # the working directory of a run, without symbolic links
+    # The absolute paths that the run names. They may have blanks, or be of another machine
+    named: tuple[str, ...] = ()
+
+
+_viewpoint = ContextVar[Viewpoint | None]("viewpoint", default=None)
+
+
+@contextmanager
+def sharing(viewpoint: Viewpoint | None = None) -> Iterator[None]:
+    """Spell paths and commands for a file that is passed on; by default from here."""
+    token = _viewpoint.set(viewpoint or get_viewpoint())
+    try:
+        yield
+    finally:
+        _viewpoint.reset(token)
+
+
+def is_sharing() -> bool:
+    return _viewpoint.get() is not None
+
+
+def get_viewpoint() -> Viewpoint:
+    return _viewpoint.get() or Viewpoint(Path.cwd())
+
+
+def is_absolute(path: str) -> bool:
+    """Return whether a path is absolute on any system."""
+    return bool(PureWindowsPath(path).root)
+
+
+def share_path(path: Path) -> Path:
+    """Return a path of this machine as seen from the start, without spelling the home directory."""
+    start = get_viewpoint().start
+    written = Path(os.path.abspath(path))
+    real = Path(os.path.realpath(written.parent), written.name)
+    # A link may lead into the start, or out of it
+    path = real if real.is_relative_to(start) and not written.is_relative_to(start) else written
+    home = Path(os.path.expanduser("~"))
+    real_home = Path(os.path.realpath(home))
+    if path.is_relative_to(home):
+        path = real_home / path.relative_to(home)
+    if path.is_relative_to(real_home) and not start.is_relative_to(real_home):
+        return Path("~", path.relative_to(real_home))
+    with suppress(ValueError):  # on another drive
+        return Path(os.path.relpath(path, start))
+    return Path("…", path.name)
+
+
+def passes_root(path: Path) -> bool:
+    """Return whether a result of `share_path` climbs to the root, and so is as good as absolute."""
+    climbed = path.parts.count(os.pardir)
+    return path.parts[:1] == ("…",) or 0 < climbed == len(get_viewpoint().start.parents)
+
+
+def share_text(text: str) -> str:
+    """Respell the paths in a text. What only looks like one, such as a key of etcd, stays."""
+    if "/" not in text and "\\" not in text:
+        return text
+    start, named = get_viewpoint()
+    known = (str(start), os.path.expanduser("~"), *map(os.path.dirname, named))
+    return _compile_paths(known).sub(lambda found: _respell(found[0]), text)
+
+
+def share_data(data: Any) -> Any:
+    """Respell the paths in all strings of plain types, as JSON has them."""
+    match data:
+        case str():
+            return share_text(data)
+        case dict():
+            return {share_data(key): share_data(value) for key, value in data.items()}
+        case list() | tuple():
+            return type(data)(map(share_data, data))
+    return data
+
+
+def share_json(data: Any) -> bytes:
+    """Encode data as JSON, with its paths respelled."""
+    encoded = msgspec.json.encode(data)
+    if b"/" not in encoded and b"\\\\" not in encoded:
+        return encoded
+    return msgspec.json.encode(share_data(msgspec.to_builtins(data)))
+
+
+@lru_cache(maxsize=8)
+def _compile_paths(directories: tuple[str, ...]) -> re.Pattern[str]:
+    """Return the pattern of a path, which ends at a blank unless one of `directories` has that."""
+    above = {str(parent) for it in directories for parent in (Path(it), *Path(it).parents)}
+    known = sorted((it for it in above if Path(it).name), key=len, reverse=True)
+    starts = [*(rf"{re.escape(it)}(?![\w-]|\.\w)" for it in known), f"(?:{ROOT_OR_PARENT}){PART}"]
+    return re.compile(f"{BEFORE_PATH}(?:{'|'.join(starts)})(?:{PART})*")
+
+
+def _respell(word: str) -> str:
+    start, named = get_viewpoint()
+    path = Path(os.path.normpath(start / word))
+    is_here = os.path.isabs(word) or not is_absolute(word)
+    if not is_here or not _is_of_this_machine(path):
+        return _cut_directories(word, named)
+    shared = share_path(path)
+    # Only a directory tells a program from the name of an algorithm
+    needs_directory = len(shared.parts) == 1 and shared.name not in ("~", os.pardir)
+    return f"./{shared}" if needs_directory else shared.as_posix()
+
+
+def _is_of_this_machine(path: Path) -> bool:
+    """Return whether a path leads somewhere here, although the file itself may be missing."""
+    tops = (get_viewpoint().start, Path(os.path.expanduser("~")))
+    if any(path.is_relative_to(top) for top in tops if top.name):
+        return True
+    # The root alone says nothing about a word such as `/leader`
+    return bool(path.parent.name) and os.path.isdir(path.parent)
+
+
+def _cut_directories(word: str, named: Iterable[str]) -> str:
+    """Shorten a path from the machine of a stored run to what tells it from its namesakes."""
+    path = PureWindowsPath(word)  # which splits at either separator
+    others = [*map(PureWindowsPath, named)]
+    if not any(other.parts[:2] == path.parts[:2] for other in others):
+        return word
+    namesakes = [other for other in others if other.name == path.name]
+    shared: PurePath = path.parent
+    while shared.name and not all(other.is_relative_to(shared) for other in namesakes):
+        shared = shared.parent
+    return f"…/{path.relative_to(shared).as_posix()}"
