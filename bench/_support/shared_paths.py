@@ -17,7 +17,8 @@ import msgspec
 
 # A path begins a word, or follows a short option as in `-o/tmp/run`
 BEFORE_PATH = r"(?:(?<![\w.~/\\…+)\]}*-])|(?<=\s-[a-z])|(?<=^-[a-z]))"
-ROOT_OR_PARENT = r"[A-Za-z]:|\.\.|(?=/)"
+AFTER_NAME = r"(?![\w-]|\.\w)"
+TOP = r"(?:[A-Za-z]:|\.\.|(?=/))"  # a drive, the parent directory, or the root
 PART = r"""[/\\]{1,2}[^\s/\\'"`<>|,:;=()\[\]]+"""  # `repr` doubles a backslash
 
 
@@ -58,14 +59,15 @@ def is_absolute(path: str) -> bool:
 def share_path(path: Path) -> Path:
     """Return a path of this machine as seen from the start, without spelling the home directory."""
     start = get_viewpoint().start
-    written = Path(os.path.abspath(path))
-    real = Path(os.path.realpath(written.parent), written.name)
-    # A link may lead into the start, or out of it
-    path = real if real.is_relative_to(start) and not written.is_relative_to(start) else written
     home = Path(os.path.expanduser("~"))
     real_home = Path(os.path.realpath(home))
+    path = Path(os.path.abspath(path))
     if path.is_relative_to(home):
         path = real_home / path.relative_to(home)
+    # Follow a link that leads into the start or the home directory, but none that leads out
+    real = Path(os.path.realpath(path.parent), path.name)
+    if any(real.is_relative_to(it) and not path.is_relative_to(it) for it in (start, real_home)):
+        path = real
     if path.is_relative_to(real_home) and not start.is_relative_to(real_home):
         return Path("~", path.relative_to(real_home))
     with suppress(ValueError):  # on another drive
@@ -83,9 +85,8 @@ def share_text(text: str) -> str:
     """Respell the paths in a text. What only looks like one, such as a key of etcd, stays."""
     if "/" not in text and "\\" not in text:
         return text
-    start, named = get_viewpoint()
-    known = (str(start), os.path.expanduser("~"), *map(os.path.dirname, named))
-    return _compile_paths(known).sub(lambda found: _respell(found[0]), text)
+    pattern = _compile_paths(get_viewpoint(), os.path.expanduser("~"))
+    return pattern.sub(lambda found: _respell(found[0]), text)
 
 
 def share_data(data: Any) -> Any:
@@ -109,12 +110,15 @@ def share_json(data: Any) -> bytes:
 
 
 @lru_cache(maxsize=8)
-def _compile_paths(directories: tuple[str, ...]) -> re.Pattern[str]:
-    """Return the pattern of a path, which ends at a blank unless one of `directories` has that."""
-    above = {str(parent) for it in directories for parent in (Path(it), *Path(it).parents)}
-    known = sorted((it for it in above if Path(it).name), key=len, reverse=True)
-    starts = [*(rf"{re.escape(it)}(?![\w-]|\.\w)" for it in known), f"(?:{ROOT_OR_PARENT}){PART}"]
-    return re.compile(f"{BEFORE_PATH}(?:{'|'.join(starts)})(?:{PART})*")
+def _compile_paths(viewpoint: Viewpoint, home: str) -> re.Pattern[str]:
+    """Return the pattern of a path. It ends at a blank, except inside a known directory."""
+    directories = [viewpoint.start, Path(home), *(Path(it).parent for it in viewpoint.named)]
+    known = {str(above) for it in directories for above in (it, *it.parents) if above.name}
+    with suppress(ValueError):  # on another drive
+        if (climb := os.path.relpath(home, viewpoint.start)).startswith(os.pardir + os.sep):
+            known.add(climb)
+    starts = [re.escape(it) + AFTER_NAME for it in sorted(known, key=len, reverse=True)]
+    return re.compile(f"{BEFORE_PATH}(?:{'|'.join(starts)}|{TOP}{PART})(?:{PART})*")
 
 
 def _respell(word: str) -> str:

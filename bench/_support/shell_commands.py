@@ -35,8 +35,8 @@ def _share_program(program: Path) -> str:
         return program.name
     if shared.parts[0] == "~":
         # A shell expands no quoted tilde
-        return f"~/{format_argument(shared.relative_to('~').as_posix())}"
-    return format_argument(shared if shared.parent.parts else f"./{shared}")
+        return f"~/{_quote(shared.relative_to('~').as_posix())}"
+    return _quote(str(shared) if shared.parent.parts else f"./{shared}")
 
 
 def read_uvx() -> list[str]:
@@ -82,7 +82,11 @@ def format_argument(word: object) -> str:
         word = share_path(word) if isinstance(word, Path) else share_text(str(word))
     if isinstance(word, Path) and str(word).startswith("-"):
         word = f"./{word}"
-    return quote_for_windows(str(word)) if IS_WINDOWS else shlex.quote(str(word))
+    return _quote(str(word))
+
+
+def _quote(word: str) -> str:
+    return quote_for_windows(word) if IS_WINDOWS else shlex.quote(word)
 
 
 def quote_for_windows(word: str) -> str:

@@ -13,6 +13,7 @@ import click
 import msgspec
 
 from bench._support.atomic_write import replace_file
+from bench._support.shared_paths import share_json
 from bench.engines.extremes.searched_ids import arrange_ids
 from bench.errors import BadInputError, reading
 from bench.live.main import open_page
@@ -102,7 +103,7 @@ class GamePage:
         if not self.game.search.is_complete:
             raise BadInputError(f"--out: there are more than {MAX_SEARCHED:,} states; {hint}")
         scenes = [self.game.describe_position(number) for number in sorted(self.game.search.seen)]
-        packed = gzip.compress(msgspec.json.encode(scenes), mtime=0)
+        packed = gzip.compress(share_json(scenes), mtime=0)
         text = self.fill(b64encode(packed).decode())
         if len(text) > MAX_PAGE_BYTES:
             size = f"{len(text) / 1e6:.1f} MB"

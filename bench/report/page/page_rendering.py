@@ -7,7 +7,7 @@ from typing import Any
 
 import jinja2
 
-from bench._support.shared_paths import share_text
+from bench._support.shared_paths import share_data, share_text
 from bench.report.page.page_views import HELPERS, style_column
 from bench.report.page.sort_ranks import rank_entries, rank_names
 from bench.report.table.grids import Grid
@@ -49,6 +49,7 @@ def _make_environment() -> jinja2.Environment:
     )
     environment.filters |= {"sentence": _format_heading, "style_column": style_column}
     environment.filters |= {"rank_entries": rank_entries, "rank_names": rank_names}
+    environment.filters["share"] = share_data  # for what another filter turns into markup
     return environment
 
 

@@ -16,7 +16,7 @@ import pandas as pd
 from matplotlib.figure import Figure
 
 from bench._support.atomic_write import make_folder, replace_file
-from bench._support.shared_paths import sharing
+from bench._support.shared_paths import share_text, sharing
 from bench.plotting.figure_style_and_save import FIGURE_STYLE, save_figure
 from bench.plotting.missing_glyphs import collect_missing_glyphs
 from bench.report.data.figure_subsets import select_by_size
@@ -156,7 +156,7 @@ def _describe_scales(figure: Figure) -> str:
 
 def _file_stem(name: str) -> str:
     """Return a file name that LaTeX accepts."""
-    return re.sub(r"[^a-z0-9]+", "-", name.lower()).strip("-")
+    return re.sub(r"[^a-z0-9]+", "-", share_text(name).lower()).strip("-")
 
 
 # -- figures -------------------------------------------------------------------------------------

@@ -1,12 +1,9 @@
 """Tabulate the cells of the page for `summary.csv`, which `bench/docs/columns.md` describes."""
 
-import csv
 import math
 import warnings
 from collections import Counter
 from collections.abc import Iterator
-from itertools import zip_longest
-from pathlib import Path
 from typing import Any
 
 import pandas as pd
@@ -14,10 +11,8 @@ import pandas as pd
 from bench._support.atomic_write import replace_file
 from bench._support.escaping import escape_csv, pad_decimals
 from bench._support.shared_paths import share_text
-from bench._support.text_files import decode_text
 from bench.errors import ElectionBenchWarning
 from bench.report.data.axes import Value, find_axes
-from bench.report.data.condition_columns import CONDITIONS
 from bench.report.data.figure_subsets import name_settings
 from bench.report.data.grouping import CellKey
 from bench.report.data.measures import DOWNTIME, FAILOVER, IDLE_MESSAGES, LATENCY, MESSAGES, Caveat
@@ -27,61 +22,33 @@ from bench.report.table.cells import Cell, list_cells
 from bench.report.table.outcomes import MEANINGS, Outcome
 from bench.report.table.pattern_cells import Tally, list_tallies
 from bench.report.table.sections import Section, list_sections
-from bench.runs.storage.tolerant_csv_reader import (
-    MAX_CELL_CHARS,
-    normalize_column,
-    number_lines,
-    read_file,
-    split_header,
-)
+from bench.report.text.summary_edits import describe_edit, parse_sheet, read_sheet
 
 Record = dict[str, Any]
 KEY = ["pattern", "algorithm", "n"]  # no two rows have the same
+ORIGINAL = ".summary.csv"  # the summary as the last report wrote it
 
 
 def write_summary(results: Results) -> None:
     """Write `summary.csv` into the directory of a run, unless its user has a file of that name.
 
-    If the user has added a column to an earlier summary, that file is kept as a numbered backup.
+    If the user has edited an earlier summary, that file is kept as a numbered backup.
     """
     path = results.folder / "summary.csv"
-    former = _read_columns(path)
-    if former and not set(KEY) <= set(former):
+    former = read_sheet(path)
+    if former.columns and not set(KEY) <= set(former.columns):
         what = f"{path} has other columns than a report writes, and is left as it is"
         hint = "rename it and repeat the report to get the page's values"
         warnings.warn(f"{what}; {hint}", ElectionBenchWarning, 2)
         return
-    summary = tabulate_summary(results)
-    # A second column with one of our names is the user's, too
-    added = Counter(former) - Counter(_list_own_columns(results, summary))
-    if backup := replace_file(path, format_csv(summary).encode(), keep=bool(added)):
-        names = ", ".join(repr(name) if name else "one without a name" for name in added)
-        what = f"{path} had columns that no report writes ({names})"
+    text = format_csv(tabulate_summary(results))
+    # After more trials, the new values alone could not tell the earlier ones from edits
+    original = results.folder / ORIGINAL
+    edit = describe_edit(former, [read_sheet(original), parse_sheet(text)])
+    if backup := replace_file(path, text.encode(), keep=edit is not None):
+        what = f"{path} had {edit}"
         warnings.warn(f"{what}; the old file is kept as {backup}", ElectionBenchWarning, 2)
-
-
-def _read_columns(path: Path) -> list[str]:
-    """Return the name of each column of a table that has a name or a value; none without a file."""
-    try:
-        lines = [line for _, line in number_lines(decode_text(read_file(path)))]
-    except OSError:
-        return []
-    if not lines:
-        return []
-    csv.field_size_limit(MAX_CELL_CHARS)
-    names, delimiter, _ = split_header(lines[0])
-    rows = csv.reader(lines[1:], delimiter=delimiter, skipinitialspace=True)
-    return [column[0] for column in zip_longest(names, *rows, fillvalue="") if any(column)]
-
-
-def _list_own_columns(results: Results, summary: pd.DataFrame) -> set[str]:
-    """List the columns that a summary of a run may have had, also with other trials or releases."""
-    options = {*CONDITIONS, "link_delay"}
-    for part in (results.textbook, name_settings(results.systems), results.cuts):
-        if not part.trials.empty:
-            options.update(find_axes(part).options)
-    names = [*summary.columns, *options, *(f"{name}_ms" for name in options)]
-    return set(map(normalize_column, names))
+    replace_file(original, text.encode())
 
 
 def tabulate_summary(results: Results) -> pd.DataFrame:

@@ -10,7 +10,7 @@ from bench.runs.storage.python_call import restate_call
 
 
 def format_again(stored: str) -> str:
-    """Return a stored command or call without its `--out`, which holds a run by now."""
+    """Return a stored command or call so that it makes a new run; its `--out` is taken by now."""
     if not stored.startswith(f"{NAME} "):
         return restate_call(stored)
     kept = []
@@ -18,7 +18,7 @@ def format_again(stored: str) -> str:
     for word in words:
         if word in ("-o", "--out"):
             next(words, None)
-        elif not re.match("-o|--out=", word):
+        elif not re.match("-o|--out=|--resume$", word):
             kept.append(word)
     return format_command(*kept)
 

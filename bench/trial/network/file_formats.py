@@ -6,16 +6,18 @@ from enum import Enum
 from bench.trial.network.ping_reader import is_ping
 
 GML_START = re.compile(r'(?m)^(?:[^"#\n]|"[^"\n]*")*?\bgraph\s*\[')
-# GEXF, JSON, Graphviz and Pajek
-OTHER_START = re.compile(
-    r"<gexf\b|\A\s*(\{|\[\s*[\[{]|(strict )?(di)?graph\b[^\n\[]*\{|\*[Vv]ertices|/\*)"
-)
+# GEXF, Graphviz and Pajek
+OTHER_START = re.compile(r"<gexf\b|\A\s*((strict )?(di)?graph\b[^\n\[]*\{|\*[Vv]ertices|/\*)")
+JSON_START = re.compile(r"\s*(\{|\[\s*[\[{]|\[[\d.,\s]*\]\s*$)")
+MARKDOWN_RULE = re.compile(r"(?m)^[ |]*:?-+:? *\|[ |:-]*\r?$")  # below the header of a table
 
 
 class Format(Enum):
     GRAPHML = "GraphML"
     GML = "GML"
     OTHER_GRAPH = "another format"
+    JSON = "JSON"
+    MARKDOWN = "a Markdown table"
     TOML = "a matrix of latencies"
     PING = "the output of ping"
     TABLE = "a table"
@@ -32,5 +34,9 @@ def detect_format(text: str, suffix: str) -> Format:
         return Format.PING
     if OTHER_START.search(head):
         return Format.OTHER_GRAPH
+    if JSON_START.match(head):
+        return Format.JSON
+    if MARKDOWN_RULE.search(head):
+        return Format.MARKDOWN
     by_suffix = {".graphml": Format.GRAPHML, ".gml": Format.GML, ".toml": Format.TOML}
     return by_suffix.get(suffix.lower(), Format.TABLE)

@@ -92,7 +92,7 @@ def parse_graph(text: str, suffix: str) -> GivenGraph:
     found = detect_format(text, suffix)
     if found in (Format.PING, Format.TOML):
         raise ValueError(f"it is {found.value}; give it as --latency, or give {FORMATS}")
-    if found is Format.OTHER_GRAPH:
+    if found in (Format.OTHER_GRAPH, Format.JSON, Format.MARKDOWN):
         raise ValueError(f"its format is not supported; save it as {FORMATS}")
     # A link may be listed in both directions, and an edge list may have a title
     if found is Format.TABLE:

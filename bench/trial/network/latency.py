@@ -36,6 +36,7 @@ SECONDS_IN = {
 }
 NUMBER_AND_UNIT = r"(\d+\.?\d*|\.\d+)\s*([a-zµμ]+)\s*"
 MATRICES = Path(__file__).parent / "latencies"
+CSV_LAYOUTS = "a row and a column for each site, or with one round trip in ms per line"
 
 
 @lru_cache(maxsize=1024)  # each trial parses the same few texts, here and in `is_model`
@@ -215,6 +216,8 @@ def read_file(name: str) -> Reading:
         found = detect_format(text, path.suffix)
         if found in (Format.GRAPHML, Format.GML):
             raise ValueError(f"it is a graph in {found.value}; give it as --topology")
+        if found in (Format.JSON, Format.MARKDOWN):
+            raise ValueError(f"it is {found.value}; save it as CSV, with {CSV_LAYOUTS}")
         return parse_ping(text) if found is Format.PING else parse_table(text)
     except FileNotFoundError:
         raise LoadError(f"unknown latency {name!r}: no such file; {suggest_latency()}") from None

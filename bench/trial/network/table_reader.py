@@ -33,6 +33,7 @@ from bench.trial.network.matrix_reader import (
     repeats_headings,
 )
 from bench.trial.network.measurements import Reading, RoundTrips
+from bench.trial.network.named_square import cut_named_square
 from bench.trial.network.probe_order import is_counter, place_probes
 
 TRIP_TITLE = re.compile("rtt|round.?trip|latency|delay|ping", re.IGNORECASE)
@@ -64,6 +65,10 @@ def read_table(rows: list[Row], unit: float | None = None) -> Reading:
         raise ValueError(f"it has no values; {EXPECTED}")
     if not repeats_headings(filled) and (pairs := read_long_form(values, titles, unit)):
         return pairs
+    if cut := cut_named_square(filled):
+        rows, note = cut
+        reading = read_table(rows, unit)
+        return reading._replace(notes=(note, *reading.notes))
     all_titles, all_values = split_header(rows)
     has_empty_rows = len(filled) < len(rows)
     # Half a matrix without its diagonal has an empty row and an empty column of its own

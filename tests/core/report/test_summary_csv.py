@@ -1,12 +1,14 @@
-"""A report renews its `summary.csv` however that was saved, and loses no column of its user."""
+"""A report renews its `summary.csv` however that was saved, and loses no edit of its user."""
 
 import errno
 import os
+from dataclasses import replace
 
 import pytest
 
 from bench.errors import ElectionBenchWarning, HarnessError
-from bench.report.text.summary_csv import write_summary
+from bench.report.text.summary_csv import ORIGINAL, write_summary
+from bench.report.text.summary_edits import describe_edit, parse_sheet
 from tests.helpers.written_runs import run_of, trials
 
 pytestmark = pytest.mark.filterwarnings("error")
@@ -20,7 +22,7 @@ SAVED = {
     "semicolons": lambda text: ("sep=;\n" + text.replace(",", ";")).encode(),
     "quotes": lambda text: "".join('"' + '","'.join(line.split(",")) + '"\n' for line in text.splitlines()).encode(),
     "reordered": lambda text: "\n".join(",".join(line.split(",")[::-1]) for line in text.splitlines()).encode(),
-    "typed": lambda text: ("\n" + text.title().replace(",", ", ")).encode(),
+    "typed": lambda text: ("\n" + text.replace("pattern", "Pattern").replace(",", ", ")).encode(),
     "empty columns": lambda text: text.replace("\n", ",,\n").encode(),
 }
 
@@ -32,7 +34,7 @@ def results(tmp_path_factory):
 
 @pytest.fixture
 def path(results):
-    for left in results.folder.glob("summary.*"):
+    for left in results.folder.glob("*summary.*"):
         left.unlink()
     return results.folder / "summary.csv"
 
@@ -43,6 +45,7 @@ def read_copies(path):
 
 @pytest.mark.parametrize("saved", SAVED)
 def test_a_summary_that_was_only_saved_again_is_renewed(results, path, saved):
+    path.with_name(ORIGINAL).write_text(OLD)
     path.write_bytes(SAVED[saved](OLD))
     write_summary(results)
     assert b"mean_messages" in path.read_bytes()
@@ -71,10 +74,65 @@ def test_a_column_needs_no_name_of_its_own_and_an_earlier_copy_stays(results, pa
     assert read_copies(path) == {"summary.csv.1": b"earlier", "summary.csv.2": former}
 
 
-def test_a_column_that_only_some_reports_write_causes_no_copy(results, path):
-    path.write_text("pattern,algorithm,n,link_delay_ms,ids,rules,suspects,delta_ms\n")
+def test_a_summary_of_fewer_trials_causes_no_copy(results, path, tmp_path):
+    earlier = run_of(tmp_path / "run", trials(n=4, parameters="suspects=retry"))
+    write_summary(replace(earlier, folder=results.folder))
     write_summary(results)
     assert read_copies(path) == {}
+
+
+def test_a_summary_whose_original_is_gone_is_compared_with_the_new_one(results, path):
+    write_summary(results)
+    path.with_name(ORIGINAL).unlink()
+    write_summary(results)
+    assert read_copies(path) == {}
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        lambda text: text + text.splitlines()[1].replace("Bully", "From the paper") + "\n",
+        lambda text: text + text.splitlines()[1].replace("Bully,8", "Bully,9") + "\n",
+        lambda text: text + "measured on Monday\n",
+        lambda text: text.replace("suspects=skip", "checked"),
+    ],
+    ids=["another algorithm", "another size", "a remark below", "a value"],
+)
+def test_an_added_or_edited_row_is_kept_in_a_copy(results, path, edit):
+    write_summary(results)
+    edited = edit(path.read_text()).encode()
+    path.write_bytes(edited)
+    with pytest.warns(ElectionBenchWarning, match="a row that was added or edited"):
+        write_summary(results)
+    write_summary(results)
+    assert read_copies(path) == {"summary.csv.1": edited}
+
+
+@pytest.mark.parametrize(
+    ("written", "saved", "is_edit"),
+    [
+        ("0.0350", "0,035", False),
+        ("15", "15.0", False),
+        ("1234", "1.234", False),
+        ("1234.5", "1,234.50", False),
+        ("1.2345", "1,2345", False),
+        ("0.0001234567891", "0.000123457", False),
+        ("1.234567891e-05", "1.23457E-05", False),
+        ("0.3", "0.30000000000000004", False),
+        ("inf", "Inf", False),
+        ("", "NA", False),
+        ("'=x", "=x", False),
+        ("97.5", "98", True),
+        ("1234567", "1234568", True),
+        ("1234567.5", "1234570", True),
+        ("15", "", True),
+        ("", "0", True),
+        ("15", "15?", True),
+    ],
+)
+def test_another_spelling_of_a_value_is_no_edit(written, saved, is_edit):
+    original, found = (parse_sheet(f"pattern;algorithm;n;time_ms\na;b;3;{cell}\n") for cell in (written, saved))
+    assert (describe_edit(found, [original]) is not None) == is_edit
 
 
 @pytest.mark.parametrize("content", [b"my,notes\n", b"algorithm,n\nBully,8\n", b'PK\x03\x04\0\xff\n"\0'])

@@ -8,6 +8,7 @@ from bench.trial.network.table_reader import parse_table
 TRIPS = ((0, 30, 200), (30, 0, 190), (200, 190, 0))
 ROWS = "Oslo,0,30,200\nRome,30,0,190\nLima,200,190,0\n"
 CLEAN = "from,Oslo,Rome,Lima\n" + ROWS
+NUMBERED = ",site,Oslo,Rome,Lima\n0,Oslo,0,30,200\n1,Rome,30,0,190\n2,Lima,200,190,0\n"
 BARE = "0,30,200\n30,0,190\n200,190,0\n"
 LONG = "source,destination,rtt_ms\nOslo,Rome,30\nLima,Oslo,200\nRome,Lima,190\n"
 
@@ -22,6 +23,14 @@ def label(*names, corner="", headings=None, rows=BARE):
 
 FORMS = {
     "clean": CLEAN,
+    "row numbers": NUMBERED,
+    "row numbers twice": ",Unnamed: 0,site,Oslo,Rome,Lima\n"
+    + "".join(f"{n},{n},{it}\n" for n, it in enumerate(ROWS.split())),
+    "remarks": "site,Oslo,Rome,Lima,why\nOslo,0,30,200,new\nRome,30,0,190,\nLima,200,190,0,rented\n",
+    "remarks without a title": CLEAN.replace("200\n", "200,new\n"),
+    "countries before the values": "site,land,Oslo,Rome,Lima\nOslo,NO,0,30,200\nRome,IT,30,0,190\nLima,PE,200,190,0\n",
+    "means": "site,Oslo,Rome,Lima,mean\nOslo,0,30,200,77\nRome,30,0,190,73\nLima,200,190,0,130\n",
+    "a remark below": CLEAN + "measured by Kim,,,\n",
     "title": "Round trips in March\n\n" + CLEAN,
     "title with a comma and no unit": "RTTs of US sites, 2026\n" + CLEAN,
     "padded title": "2026 round trips,,,\nby Kim,,,\n,,,\n" + CLEAN,
@@ -131,3 +140,38 @@ def test_zeros_are_filled_in_or_reported(tmp_path):
     reading = read_file(str(path))
     assert reading.measurement.round_trip_ms == ((0, 20, 0), (20, 0, 8), (0, 8, 0))
     assert reading.describe().endswith("; 2 zeros replaced by the other direction; 0 ms between the places 'a' and 'c'")
+
+
+def test_what_lies_beside_the_named_square_is_named():
+    reading = parse_table(NUMBERED + "by Kim\n")
+    assert reading.measurement.places == ("Oslo", "Rome", "Lima")
+    assert reading.notes == ("left out: column 1, line 5",)
+
+
+@pytest.mark.parametrize(
+    ("text", "reason"),
+    [
+        (NUMBERED.replace("2,Lima,200,190,0\n", ""), "the column 'Lima' has numbers, but no row"),
+        (NUMBERED + "3,Bonn,9,9,9\n", "the row 'Bonn' has numbers, but no column"),
+        (NUMBERED.replace("2,Lima", "2,Lmia"), "the row 'Lmia' does not have exactly one column"),
+    ],
+)
+def test_no_site_is_left_out(text, reason):
+    with pytest.raises(ValueError, match=reason):
+        parse_table(text)
+
+
+@pytest.mark.parametrize(
+    ("text", "kind"),
+    [
+        ("| from | a | b |\n|---|---|---|\n| a | | 3 |\n| b | 3 | |\n", "a Markdown table"),
+        ("# Sites\r\n\r\nfrom | a | b\r\n:-- | --: | --:\r\na | 0 | 3\r\nb | 3 | 0\r\n", "a Markdown table"),
+        ('{"a": {"b": 3}, "b": {"a": 3}}', "JSON"),
+        ("[\n [0, 3],\n [3, 0]\n]\n", "JSON"),
+        ("[3.1, 3.2, 3]\n", "JSON"),
+    ],
+)
+def test_a_format_of_others_is_refused_with_what_to_save(tmp_path, text, kind):
+    (tmp_path / "sites.txt").write_bytes(text.encode())
+    with pytest.raises(ValueError, match=f"it is {kind}; save it as CSV"):
+        read_file(str(tmp_path / "sites.txt"))
