@@ -4,7 +4,7 @@ import re
 
 from bench.trial.network.cell_reader import NUMBER, Row, is_header, pad
 from bench.trial.network.matrix_reader import WITH_UNIT
-from bench.trial.network.names import fold_place
+from bench.trial.network.names import fold_place, is_numbering
 
 # The titles of rows and columns that may have numbers, and yet are no place
 NO_PLACE = re.compile(
@@ -13,10 +13,10 @@ NO_PLACE = re.compile(
 )
 
 
-def cut_named_square(rows: list[Row]) -> tuple[list[Row], str] | None:
+def cut_named_square(rows: list[Row]) -> tuple[list[Row], tuple[str, ...]] | None:
     """Return the rows and columns that name the same places, and a note on the others.
 
-    Return None if a table has no such part, or nothing else.
+    Return None if a table has no such part, or is just that part.
 
     Raises:
         ValueError: if a further row or column may be a place.
@@ -25,20 +25,22 @@ def cut_named_square(rows: list[Row]) -> tuple[list[Row], str] | None:
     (first, headings), *body = [(number, pad(cells, width)) for number, cells in rows]
     titles = [*map(_fold, headings)]
     columns = [[cells[at] for _, cells in body] for at in range(width)]
-    named = [_find_places(column, titles[at + 1 :]) for at, column in enumerate(columns)]
+    named = [_find_places(column, titles) for column in columns]
     places = max(named, key=len)
     start = named.index(places)  # the column of the labels
     # A header without a corner, as R writes it, stands above the wrong columns
     if len(places) < 2 or titles[start] in map(_fold, columns[start]):
         return None
-    kept = [at for at in range(start + 1, width) if titles[at] in places]
-    other_columns = [at for at in range(start + 1, width) if at not in kept]
+    kept = [at for at in range(width) if titles[at] in places]
+    other_columns = [at for at in range(width) if at not in (start, *kept)]
     other_rows = [row for row in body if _fold(row[1][start]) not in places]
     if not start and not other_columns and not other_rows:
         return None
 
-    lone_columns = [headings[at] for at in other_columns if _is_place(headings[at], columns[at])]
-    lone_rows = [it[start] for _, it in other_rows if _is_place(it[start], it[start + 1 :])]
+    # Row numbers count, or else stand before all other columns
+    later = [at for at in other_columns if at > min(start, *kept) and not is_numbering(columns[at])]
+    lone_columns = [headings[at] for at in later if _is_place(headings[at], columns[at])]
+    lone_rows = [it[start] for _, it in other_rows if _is_place(it[start], [it[at] for at in kept])]
     if lone_columns and lone_rows:
         problem = f"the row {lone_rows[0][:40]!r} does not have exactly one column"
         raise ValueError(
@@ -49,9 +51,9 @@ def cut_named_square(rows: list[Row]) -> tuple[list[Row], str] | None:
 
     square = [(first, headings), *(row for row in body if row not in other_rows)]
     square = [(number, [cells[at] for at in (start, *kept)]) for number, cells in square]
-    left_out = [f"column {_name(headings, at)}" for at in (*range(start), *other_columns)]
+    left_out = [f"column {_name(headings, at)}" for at in other_columns]
     left_out += [f"line {number}" for number, _ in other_rows]
-    return square, f"left out: {', '.join(left_out)}"
+    return square, (f"left out: {', '.join(left_out)}",) if left_out else ()
 
 
 def _fold(name: str) -> str:

@@ -66,9 +66,9 @@ def read_table(rows: list[Row], unit: float | None = None) -> Reading:
     if not repeats_headings(filled) and (pairs := read_long_form(values, titles, unit)):
         return pairs
     if cut := cut_named_square(filled):
-        rows, note = cut
+        rows, notes = cut
         reading = read_table(rows, unit)
-        return reading._replace(notes=(note, *reading.notes))
+        return reading._replace(notes=(*notes, *reading.notes))
     all_titles, all_values = split_header(rows)
     has_empty_rows = len(filled) < len(rows)
     # Half a matrix without its diagonal has an empty row and an empty column of its own

@@ -30,6 +30,7 @@ FORMS = {
     "remarks without a title": CLEAN.replace("200\n", "200,new\n"),
     "countries before the values": "site,land,Oslo,Rome,Lima\nOslo,NO,0,30,200\nRome,IT,30,0,190\nLima,PE,200,190,0\n",
     "means": "site,Oslo,Rome,Lima,mean\nOslo,0,30,200,77\nRome,30,0,190,73\nLima,200,190,0,130\n",
+    "names last": "Oslo,Rome,Lima,site\n0,30,200,Oslo\n30,0,190,Rome\n200,190,0,Lima\n",
     "a remark below": CLEAN + "measured by Kim,,,\n",
     "title": "Round trips in March\n\n" + CLEAN,
     "title with a comma and no unit": "RTTs of US sites, 2026\n" + CLEAN,
