@@ -41,13 +41,7 @@ def cut_named_square(rows: list[Row]) -> tuple[list[Row], tuple[str, ...]] | Non
     later = [at for at in other_columns if at > min(start, *kept) and not is_numbering(columns[at])]
     lone_columns = [headings[at] for at in later if _is_place(headings[at], columns[at])]
     lone_rows = [it[start] for _, it in other_rows if _is_place(it[start], [it[at] for at in kept])]
-    if lone_columns and lone_rows:
-        problem = f"the row {lone_rows[0][:40]!r} does not have exactly one column"
-        raise ValueError(
-            f"its rows and columns name different places: {problem}; use the same names"
-        )
-    _refuse_lone(lone_columns, "column", "row")
-    _refuse_lone(lone_rows, "row", "column")
+    _refuse_lone(lone_rows, lone_columns)
 
     square = [(first, headings), *(row for row in body if row not in other_rows)]
     square = [(number, [cells[at] for at in (start, *kept)]) for number, cells in square]
@@ -74,11 +68,16 @@ def _is_place(title: str, cells: list[str]) -> bool:
     return 2 * len(numbers) > len(filled) and not NO_PLACE.fullmatch(title)
 
 
-def _refuse_lone(names: list[str], what: str, counterpart: str) -> None:
-    if names:
-        name = f"the {what} {names[0][:40]!r}" if names[0] else f"a {what} without a name"
-        hint = f"add that {counterpart}, or delete the {what}"
-        raise ValueError(f"{name} has numbers, but no {counterpart} of that place; {hint}")
+def _refuse_lone(rows: list[str], columns: list[str]) -> None:
+    """Refuse the places that have only a row, or only a column."""
+    if rows and columns:
+        problem = f"the row {rows[0][:40]!r} does not have exactly one column; use the same names"
+        raise ValueError(f"its rows and columns name different places: {problem}")
+    for names, what, counterpart in ((columns, "column", "row"), (rows, "row", "column")):
+        if names:
+            name = f"the {what} {names[0][:40]!r}" if names[0] else f"a {what} without a name"
+            hint = f"add that {counterpart}, or delete the {what}"
+            raise ValueError(f"{name} has numbers, but no {counterpart} of that place; {hint}")
 
 
 def _name(headings: list[str], at: int) -> str:

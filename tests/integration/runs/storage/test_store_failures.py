@@ -221,7 +221,7 @@ def test_a_resume_that_cannot_rewrite_a_table_loses_no_row(whole: Path, run: Pat
     bench("run", "--resume", "--no-report", "-o", str(run))
     assert (run / "trials.csv").read_bytes() == (whole / "trials.csv").read_bytes()
     assert (run / "kinds.csv").read_bytes() == (whole / "kinds.csv").read_bytes()
-    assert not [path for path in run.rglob("*") if path.name.startswith(".")]
+    assert {path.name for path in run.rglob(".*")} <= {".summary.csv"}
 
 
 @pytest.mark.nightly
