@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from bench._support import import_path
 from bench.errors import ElectionBenchWarning, LoadError
+from bench.trial.handlers_apart import keeping_handlers_apart
 from bench.trial.loader.given_class import (
     compare_classes,
     describe_given,
@@ -45,7 +46,8 @@ def loading_anew(classes: Iterable[type] = ()) -> Iterator[None]:
         _calls.append(classes)
     try:
         _adopt_constants({name_class(kind): kind for kind in classes})
-        yield
+        with keeping_handlers_apart():
+            yield
     finally:
         with _lock:
             _calls.pop()

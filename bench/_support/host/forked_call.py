@@ -29,7 +29,7 @@ def call_in_fork(function: Callable[[], Result]) -> Iterator[Callable[[], Result
         return
     context = get_context("fork")
     pipe, there = context.Pipe()
-    task = (there, _call_quietly, [function], os.getpid())
+    task = (there, call_quietly, [function], os.getpid())
     process = context.Process(target=worker_main, args=task, daemon=True)  # type: ignore[attr-defined, unused-ignore]
     process.start()
     there.close()
@@ -42,8 +42,7 @@ def call_in_fork(function: Callable[[], Result]) -> Iterator[Callable[[], Result
         if isinstance(answer, Exception):
             raise answer
         ((result, caught),) = answer
-        for warning in caught:
-            warnings.warn_explicit(*warning)
+        repeat_warnings(caught)
         return result
 
     try:
@@ -54,8 +53,14 @@ def call_in_fork(function: Callable[[], Result]) -> Iterator[Callable[[], Result
         pipe.close()
 
 
-def _call_quietly(function: Callable[[], Result]) -> tuple[Result, list[CaughtWarning]]:
+def call_quietly(function: Callable[[], Result]) -> tuple[Result, list[CaughtWarning]]:
     """Return the result of a function, and its warnings: only the parent knows which are new."""
     with warnings.catch_warnings(record=True) as caught:
         result = function()
     return result, [(str(it.message), it.category, it.filename, it.lineno) for it in caught]
+
+
+def repeat_warnings(caught: list[CaughtWarning]) -> None:
+    """Issue the warnings that `call_quietly` has caught in another process."""
+    for warning in caught:
+        warnings.warn_explicit(*warning)

@@ -29,6 +29,7 @@ from bench.trial.events import Event, Log, State
 from bench.trial.execution_record import EventKind, name_kinds
 from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.faults.drift import DriftingClock
+from bench.trial.handlers_apart import runs_handlers
 
 Handler = Callable[[], object]  # delivers one event to a node
 
@@ -319,6 +320,7 @@ class StateReplayer:
         self.in_flight[event.message] = message
 
 
+@runs_handlers
 def replay_states(log: Log) -> dict[int, State] | None:
     """Return the state changes of a trial's nodes, by event index.
 

@@ -11,6 +11,7 @@ from bench.engines.base.extreme_ids import needs_search
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.base.interface import Settings
 from bench.engines.extremes.search import Election, ExtremeSearch
+from bench.trial.handlers_apart import runs_handlers
 from bench.trial.ids_initiators_seed import EXTREMES, choose_ids, declared_extreme
 from bench.trial.scenario import Scenario, find_algorithm
 
@@ -34,7 +35,12 @@ def make_searched_scenario(  # noqa: PLR0913
 def _search(encoded: bytes, _: int, case: str, any_initiators: bool) -> Election:
     """Return the election whose ids and initiators the trials of a scenario get."""
     scenario = msgspec.json.decode(encoded, type=Scenario)
-    return ExtremeSearch(scenario, case == "best", any_initiators).run()
+    return search_extreme(scenario, case == "best", any_initiators)
+
+
+@runs_handlers
+def search_extreme(scenario: Scenario, fewest: bool, any_initiators: bool) -> Election:
+    return ExtremeSearch(scenario, fewest, any_initiators).run()
 
 
 def list_searched(settings: Settings) -> dict[str, list[str]]:

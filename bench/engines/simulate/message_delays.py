@@ -12,6 +12,7 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults.parser import Fault
 from bench.trial.faults.spec import read_fault
 from bench.trial.first_agreement import find_replaced_agreement
+from bench.trial.handlers_apart import runs_handlers
 from bench.trial.judge_election import compute_outcome
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
@@ -43,6 +44,7 @@ def count_message_delays(scenario: Scenario, row: Trial) -> int | None:
     return round((later - agreed) / hop)
 
 
+@runs_handlers
 def time_agreement(scenario: Scenario, hop: int) -> tuple[int | None, bool]:
     """Simulate with links of `hop` ns. Return when all agreed (ns), and whether a timer fired."""
     execution = Simulate().run(replace(scenario, latency=f"{hop / 1e3:f}us"))

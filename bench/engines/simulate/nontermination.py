@@ -9,6 +9,7 @@ from algorithms.model import Periodic
 from bench.engines.simulate.simulation import Simulation
 from bench.errors import ElectionBenchError
 from bench.trial.execution_record import StopReason
+from bench.trial.handlers_apart import runs_handlers
 from bench.trial.scenario import Scenario
 
 # Messages after which a small election counts as non-terminating; the limit grows with n²
@@ -24,6 +25,7 @@ class _MessageLimitError(ElectionBenchError):
     """More messages were delivered than any election needs."""
 
 
+@runs_handlers
 def diagnose_nontermination(scenario: Scenario) -> str | None:
     """Simulate a scenario, and return why it does not terminate.
 

@@ -8,6 +8,7 @@ import msgspec
 
 from algorithms import ALGORITHMS
 from bench.engines.simulate.run_trial import Simulate
+from bench.trial.handlers_apart import runs_handlers
 from bench.trial.network.graph_families import GRAPHS
 from bench.trial.scenario import Scenario
 
@@ -53,6 +54,7 @@ def shrink_scenario(scenario: Scenario, latency: str | None) -> Scenario:
     )
 
 
+@runs_handlers
 def estimate_cost(scenario: Scenario, latency: str | None = None) -> CostEstimate:
     """Estimate the cost of a trial by simulation; `latency` overrides the hop time."""
     smaller = shrink_scenario(scenario, latency)

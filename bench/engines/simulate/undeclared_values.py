@@ -5,13 +5,19 @@ The processes that run trials show no warnings, since each of them would repeat 
 
 from bench.engines.simulate.message_delays import MAX_MESSAGES
 from bench.engines.simulate.run_trial import Simulate
+from bench.trial.handlers_apart import runs_handlers
 from bench.trial.resolve import LOOSELY_TYPED
 from bench.trial.row import Row, Trial
 from bench.trial.scenario import Scenario
 
 
 def warn_of_changed_values(scenario: Scenario, row: Row) -> None:
-    """Simulate the first trial of a cell in this process, if its messages could arrive changed."""
+    """Simulate the first trial of a cell again, if its messages could arrive changed."""
     is_small = isinstance(row, Trial) and row.sent <= MAX_MESSAGES
     if is_small and row.rep == 0 and scenario.algorithm in LOOSELY_TYPED:
-        Simulate().run(scenario)
+        simulate_for_warnings(scenario)
+
+
+@runs_handlers
+def simulate_for_warnings(scenario: Scenario) -> None:
+    Simulate().run(scenario)
