@@ -2,8 +2,9 @@
 
 import gc
 import sys
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 
+from bench._support.host.guard import guard_command
 from bench._support.process_setup import interrupt_on_termination, set_up_process
 from bench.commands.exit_codes import (
     DISK_ERRNOS,
@@ -16,19 +17,21 @@ from bench.commands.exit_codes import (
 def main() -> None:
     """Run `election-bench`. No traceback reaches the user."""
     set_up_process()
-    try:
-        interrupt_on_termination()
-        sys.exit(run_cli())
-    except KeyboardInterrupt:
-        print("election-bench: interrupted", file=sys.stderr)
-        sys.exit(130)
-    except (EOFError, ImportError) as error:  # while the commands were imported
-        code, reason = classify_error(error)
-        print(f"election-bench: {reason}", file=sys.stderr)
-        sys.exit(code)
-    finally:
-        # Otherwise Python collects garbage at exit, which cost each command 16 to 40 ms
-        gc.freeze()
+    with ExitStack() as end:
+        try:
+            interrupt_on_termination()
+            end.enter_context(guard_command())
+            sys.exit(run_cli())
+        except KeyboardInterrupt:
+            print("election-bench: interrupted", file=sys.stderr)
+            sys.exit(130)
+        except (EOFError, ImportError, OSError) as error:  # before a command could begin
+            code, reason = classify_error(error)
+            print(f"election-bench: {reason}", file=sys.stderr)
+            sys.exit(code)
+        finally:
+            # Otherwise Python collects garbage at exit, which cost each command 16 to 40 ms
+            gc.freeze()
 
 
 def run_cli() -> int:

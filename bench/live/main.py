@@ -11,6 +11,7 @@ from typing import Any
 import click
 import msgspec
 
+from bench._support.host.marks import unmarked
 from bench._support.host.platforms import IS_MACOS, IS_WINDOWS
 from bench._support.shell_commands import format_command
 from bench.errors import BadInputError
@@ -134,4 +135,5 @@ def open_page(server: PageServer, page: str = "") -> None:
     would not do: Ubuntu's browsers are snaps, which cannot see the temporary directory.
     """
     if has_desktop():
-        webbrowser.open(server.single_use_address(page))
+        with unmarked():  # the browser is the user's
+            webbrowser.open(server.single_use_address(page))

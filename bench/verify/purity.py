@@ -4,17 +4,15 @@ import copy
 import io
 import os
 import pickle
-import subprocess
-import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from hashlib import blake2b
 from typing import Any
 
-import bench._support.import_path as standard
 from algorithms.model import Node
-from bench._support.host.python_command import python_command
+from bench._support.host.fresh_interpreter import SpawnedProcess, discard_output
+from bench._support.host.worker_pool import worker_main
 from bench.oracle.checked_simulation import (
     RUNAWAY_EVENTS,
     CheckedSimulation,
@@ -27,6 +25,7 @@ from bench.oracle.theorem_check import Runner, measure_trial
 from bench.trial.execution_record import Execution
 from bench.trial.guards.detect_nondeterminism import seed_rngs
 from bench.trial.guards.forbid_shared_state import SHARED_STATE_HINT
+from bench.trial.loader.tracebacks import name_error
 from bench.trial.resolve import SHARED_RNGS, find_algorithm
 from bench.trial.scenario import Scenario
 
@@ -160,22 +159,26 @@ def fingerprint(algorithm: str) -> str:
     return digest.hexdigest()
 
 
-def print_fingerprint(algorithm: str, users: str, *path: str) -> None:
-    """Print the fingerprint in a fresh process, with the import path of its parent."""
-    standard.set_path(path, users.split(os.pathsep))
-    print(fingerprint(algorithm))
+def fingerprint_silently(algorithm: str) -> str:
+    """Return the fingerprint or the error, in a process whose prints the parent has seen before."""
+    discard_output()
+    try:
+        return fingerprint(algorithm)
+    except Exception as error:
+        return name_error(error)
 
 
 def fingerprint_in_subprocess(algorithm: str, hash_seed: int) -> str:
     """Return the fingerprint of an algorithm in a fresh process with this hash seed."""
-    users = os.pathsep.join(standard.folders)
-    # Users' directories must stay behind Python's, which they would precede in PYTHONPATH: a file
-    # called `token.py` would shadow the module that Python itself needs
-    command = python_command(__name__, "print_fingerprint", algorithm, users, *sys.path)
-    environment = os.environ | {"PYTHONHASHSEED": str(hash_seed)}
-    fresh = subprocess.run(command, env=environment, capture_output=True, text=True)
-    printed = fresh.stdout.strip() or fresh.stderr.strip() or "no output"
-    return printed.splitlines()[-1]  # an algorithm may print, too
+    task = (fingerprint_silently, [algorithm], os.getpid())
+    process = SpawnedProcess(worker_main, *task, PYTHONHASHSEED=str(hash_seed))
+    try:
+        answers: list[str] = process.pipe.recv()
+        return answers[0]
+    except (EOFError, OSError):
+        return "no output"
+    finally:
+        process.end()
 
 
 def check_determinism(algorithm: str, engine: Runner) -> None:

@@ -85,7 +85,7 @@ class Live:
 
     def nodes(self) -> list[psutil.Process]:
         """The node processes: the children of the launcher."""
-        (launcher,) = psutil.Process(self.command.pid).children()
+        (launcher,) = [it for it in psutil.Process(self.command.pid).children() if it.children()]
         return launcher.children()
 
     def end(self) -> None:

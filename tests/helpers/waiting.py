@@ -2,7 +2,10 @@
 
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TypeVar
+
+import psutil
 
 T = TypeVar("T")
 
@@ -17,3 +20,10 @@ def wait_until(condition: Callable[[], T | None], what: str = "the condition", t
         assert time.monotonic() < deadline, f"waited {timeout:g} s for {what}"
         time.sleep(0.01)
     return found
+
+
+def is_running(process: psutil.Process) -> bool:
+    """Return whether a process exists, and is no zombie."""
+    with suppress(psutil.NoSuchProcess):
+        return process.status() != psutil.STATUS_ZOMBIE
+    return False

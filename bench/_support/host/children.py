@@ -39,29 +39,6 @@ def kill_group(group: int) -> None:
         os.killpg(group, signal.SIGKILL)
 
 
-class GuardedGroup:
-    """A new process group that is killed when this process exits, even by SIGKILL.
-
-    Its leader is a shell that waits for the end of a pipe, the lifeline. The members need not
-    cooperate, so they may be paused or busy.
-    """
-
-    # The kernel sends SIGHUP to an orphaned group that has a paused member
-    GUARD = "trap '' HUP; read line; kill -s KILL 0"
-
-    def __init__(self) -> None:
-        reader, self.lifeline = os.pipe()
-        streams = [(os.POSIX_SPAWN_DUP2, reader, 0)]
-        self.id = start_child(["/bin/sh", "-c", self.GUARD], {}, file_actions=streams, setpgroup=0)
-        os.close(reader)
-
-    def close(self) -> None:
-        """Kill all members now."""
-        kill_group(self.id)
-        await_child(self.id)
-        os.close(self.lifeline)
-
-
 def reset_sigchld() -> None:
     """Restore the default SIGCHLD handling. Only for processes that the suite owns."""
     for one in SIGNALS_TO_RESET:

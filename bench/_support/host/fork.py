@@ -11,6 +11,7 @@ from bench._support.host.platforms import HAS_FORK, IS_LINUX, IS_MACOS
 
 KILL = 9  # SIGKILL, which Windows does not name
 PR_SET_PDEATHSIG = 1
+PR_SET_CHILD_SUBREAPER = 36
 # Loaded once before forking, which saves a seventh of the start-up time
 prctl = ctypes.CDLL(None).prctl if IS_LINUX else None
 # The ids of running threads that never hold a lock which a forked child could need
@@ -21,13 +22,19 @@ def die_with_parent(parent: int, how: int = KILL) -> None:
     """Have Linux signal this process when `parent` exits (PR_SET_PDEATHSIG).
 
     If the parent has already exited, the signal is sent now. Other systems have no such call, and
-    rely on a lifeline: see `GuardedGroup` and `SpawnedProcess`.
+    rely on a lifeline: see `Guard` and `SpawnedProcess`.
     """
     if prctl is None:
         return
     prctl(PR_SET_PDEATHSIG, how)
     if os.getppid() != parent:
         os.kill(os.getpid(), how)
+
+
+def adopt_orphans() -> None:
+    """Have Linux make this process the parent of its orphaned descendants (a child subreaper)."""
+    if prctl is not None:
+        prctl(PR_SET_CHILD_SUBREAPER, 1)
 
 
 def fork(work: Callable[[], None], log: "os.PathLike[str]") -> int:

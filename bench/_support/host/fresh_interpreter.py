@@ -11,13 +11,14 @@ import signal
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from multiprocessing import Pipe
 from threading import Thread
 from typing import Any
 
 import bench._support.import_path as standard
 from bench._support.host.children import reset_sigchld
+from bench._support.host.guard import start_guard
 from bench._support.host.limited_prints import output_of_children
 from bench._support.host.platforms import IS_LINUX
 from bench._support.host.python_command import python_command
@@ -57,9 +58,13 @@ else:
 
 
 class SpawnedProcess:
-    """A process that calls `work(pipe, *given)`. The parent's end of the pipe is `pipe`."""
+    """A process that calls `work(pipe, *given)`. The parent's end of the pipe is `pipe`.
 
-    def __init__(self, work: Callable[..., None], *given: Any) -> None:
+    The keywords are further variables of its environment. Its descendants end with it.
+    """
+
+    def __init__(self, work: Callable[..., None], *given: Any, **environment: str) -> None:
+        self.guard = start_guard()
         self.pipe, there = Pipe()
         command = python_command(__name__, "begin", there.fileno())
         output = output_of_children()
@@ -69,11 +74,13 @@ class SpawnedProcess:
                 stdin=subprocess.PIPE,
                 stdout=output,
                 stderr=output,
-                env=os.environ | REPEATABLE,
+                env=os.environ | REPEATABLE | environment,
+                process_group=self.guard.group,
                 **options,
             )
         self.pid = self.process.pid
         try:
+            self.guard.watch(self.pid)
             self.pipe.send((sys.path, standard.folders))
             self.pipe.send(standard.origins)
             self.pipe.send((work, given))
@@ -91,7 +98,7 @@ class SpawnedProcess:
 
     def end(self, how: int | None = None) -> None:
         """Kill the process, or send it the signal `how`; then reap it and close the pipes."""
-        with self.pipe, self.process:
+        with closing(self.guard), self.pipe, self.process:
             if how is None:
                 self.process.kill()
             else:
@@ -123,6 +130,13 @@ def begin(inherited: str) -> None:
         standard.origins.update(pipe.recv())
         work, given = pipe.recv()
         work(pipe, *given)
+
+
+def discard_output() -> None:
+    """Discard all that this process and its children print from now on."""
+    with open(os.devnull, "wb") as nothing:
+        for stream in (1, 2):
+            os.dup2(nothing.fileno(), stream)
 
 
 def exit_at_end_of(lifeline: int) -> None:

@@ -12,7 +12,7 @@ from typing import Generic, TypeVar, cast
 from bench._support.host.fork import die_with_parent
 from bench._support.host.fresh_interpreter import TERMINAL_SIGNALS, Connection, SpawnedProcess
 from bench._support.host.info import count_cores
-from bench._support.host.platforms import IS_WINDOWS
+from bench._support.host.platforms import HAS_FORK, IS_WINDOWS
 from bench.errors import HarnessError
 
 Task = TypeVar("Task")
@@ -33,6 +33,8 @@ def worker_main(
         signal.signal(name, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     die_with_parent(parent)
+    if HAS_FORK:  # or a child of `work` would hide the worker's death from the parent
+        os.register_at_fork(after_in_child=pipe.close)
     with suppress(EOFError, OSError):  # the parent has closed the pipe
         while True:
             answer: list[TaskResult] | Exception

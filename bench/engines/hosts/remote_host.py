@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import msgspec
 
 from bench._support.host.children import await_child
+from bench._support.host.guard import Guard, start_guard
 from bench._support.host.info import machine
 from bench.engines.hosts import connections
 from bench.engines.hosts.connections import CONTROL, Address
@@ -46,8 +47,9 @@ def start_agent(secret: bytes) -> Listening:
         if reapers[0].is_alive():
             raise HarnessError(f"the host {name} is in use by another run; wait for its end")
         reapers.pop(0)
-    descriptor, pid = launch(AGENT)
-    reapers.append(Thread(target=await_child, args=(pid,), daemon=True))
+    guard = start_guard()
+    descriptor, pid = launch(guard, AGENT)
+    reapers.append(Thread(target=reap_agent, args=(pid, guard), daemon=True))
     reapers[0].start()
     with Connection(descriptor) as agent:
         try:
@@ -57,6 +59,12 @@ def start_agent(secret: bytes) -> Listening:
             raise HarnessError(
                 f"the host {name} cannot start nodes; see its worker's log"
             ) from None
+
+
+def reap_agent(pid: int, guard: Guard) -> None:
+    """Wait until an agent has exited, and kill what it has left."""
+    await_child(pid)
+    guard.close()
 
 
 class RemoteHost:

@@ -6,9 +6,9 @@ from typing import Any, Self
 
 import msgspec
 
-from bench._support.host.children import GuardedGroup, await_child, kill_child
+from bench._support.host.children import await_child, kill_child
+from bench._support.host.guard import start_guard
 from bench._support.host.other_load import note_orphans
-from bench._support.host.platforms import IS_LINUX
 from bench.engines.processes.control.nodes import ACK_TIMEOUT
 from bench.engines.processes.control.start_launcher import launch
 from bench.engines.processes.ipc.launcher_protocol import (
@@ -63,12 +63,8 @@ class LauncherClient(Testbed):
         self.is_virtual = False
         self.opened: Opened | None = None
         self.prepared: Open | None = None
-        # Only Linux can end the launcher and the nodes with their parents
-        self.group = None if IS_LINUX else GuardedGroup()
-        if self.group is not None:
-            descriptor, self.launcher = launch(setpgroup=self.group.id)
-        else:
-            descriptor, self.launcher = launch()
+        self.guard = start_guard()
+        descriptor, self.launcher = launch(self.guard)
         self.pipe = Connection(descriptor)
         self.decode = msgspec.msgpack.Decoder(LauncherReply).decode
 
@@ -79,7 +75,7 @@ class LauncherClient(Testbed):
         self.close(graceful=kind is None)
 
     def close(self, graceful: bool = True) -> None:
-        """Stop the launcher and all nodes; if `graceful`, let it exit by itself first."""
+        """Stop the launcher and its descendants; if `graceful`, let it exit by itself first."""
         hangs = not graceful
         if graceful:
             with suppress(OSError):  # it may have ended before
@@ -91,9 +87,7 @@ class LauncherClient(Testbed):
         else:
             await_child(self.launcher)
         self.pipe.close()
-        if self.group is not None:
-            self.group.close()
-            self.group = None
+        self.guard.close()
 
     # -- requests ----------------------------------------------------------------------------------
 

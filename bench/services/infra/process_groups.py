@@ -34,7 +34,6 @@ IPC_RMID = 0
 SHUTDOWN_GRACE = 10.0  # seconds that a process may take to exit after SIGTERM
 STARTUP_POLL_INTERVAL = 0.05  # seconds; nothing is timed yet, and polling competes with the start
 CFS_PERIOD = 0.1  # seconds; the kernel's default period for a container's CPU quota
-PR_SET_CHILD_SUBREAPER = 36
 
 _libc = ctypes.CDLL(None)
 
@@ -137,11 +136,6 @@ class SetupError(ElectionBenchError):
 
 class ServerDiedError(SetupError):
     """A server exited although no fault was injected into it."""
-
-
-def adopt_orphans() -> None:
-    """Become a child subreaper, so that `kill_children` also finds orphaned descendants."""
-    _libc.prctl(PR_SET_CHILD_SUBREAPER, 1)
 
 
 def reserve_ports(count: int) -> list[socket.socket]:

@@ -12,9 +12,10 @@ from contextlib import contextmanager, suppress
 from multiprocessing.connection import Connection
 from pathlib import Path
 
-from bench._support.host.fork import die_with_parent
+from bench._support.host.fork import adopt_orphans, die_with_parent
 from bench._support.host.fresh_interpreter import SpawnedProcess
-from bench.services.infra.process_groups import adopt_orphans, kill_children
+from bench._support.host.marks import UNMARKED, set_mark
+from bench.services.infra.process_groups import kill_children
 from bench.services.model import wait_until
 
 # Set in the environment of programs under test, to the directory of their trial
@@ -27,7 +28,8 @@ def run_supervisor(
     pipe: Connection, parent: int, folder: Path, work: Callable[[Connection, Path], None]
 ) -> None:
     """Run `work` until it returns, the pipe closes or this process gets SIGTERM."""
-    # In its own session it survives a signal to the harness's process group, and can clean up
+    # It survives the harness's guard and a signal to its process group, and can clean up
+    set_mark(UNMARKED)
     os.setsid()
     for name in (signal.SIGHUP, signal.SIGQUIT):
         signal.signal(name, signal.SIG_DFL)  # inherited by the programs that it starts

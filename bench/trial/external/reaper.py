@@ -17,10 +17,10 @@ from typing import NoReturn
 
 from bench._support.exec_errors import explain_exec_error
 from bench._support.host.children import kill_group
-from bench._support.host.fork import die_with_parent, prctl
+from bench._support.host.fork import adopt_orphans, die_with_parent, prctl
+from bench._support.host.marks import UNMARKED, set_mark
 
 UNSTARTED = "cannot be started"
-PR_SET_CHILD_SUBREAPER = 36
 TAIL = 4096  # bytes of standard error that are kept
 
 
@@ -54,8 +54,8 @@ def supervise_program(path: str, ends: tuple[int, int], lifeline: int, report: i
 def run_program(path: str, ends: tuple[int, int], lifeline: int) -> bytes:
     """Do the work of `supervise_program`, and return its report."""
     os.setpgid(0, 0)  # signals of the terminal are for the command line alone
-    if prctl is not None:
-        prctl(PR_SET_CHILD_SUBREAPER, 1)
+    set_mark(UNMARKED)  # so that the launcher need not search for the program after a crash
+    adopt_orphans()
     exits = watch_child_exits()
     errors, errors_end = os.pipe()
     try:

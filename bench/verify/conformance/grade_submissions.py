@@ -18,7 +18,7 @@ from types import FrameType
 from typing import NamedTuple
 
 from bench._support.host.fork import die_with_parent
-from bench._support.host.fresh_interpreter import SpawnedProcess
+from bench._support.host.fresh_interpreter import SpawnedProcess, discard_output
 from bench._support.host.info import count_cores
 from bench._support.host.platforms import IS_WINDOWS
 from bench._support.progress_clock import count_progress
@@ -141,9 +141,7 @@ def run_checks_in_child(
     """Load an algorithm, and send the name of each check before it runs, and the verdict."""
     die_with_parent(parent)
     signal.signal(signal.SIGINT, signal.SIG_DFL)
-    devnull = os.open(os.devnull, os.O_WRONLY)
-    for stream in (1, 2):
-        os.dup2(devnull, stream)
+    discard_output()
     try:
         with limit_load_time():
             find_algorithm(algorithm)

@@ -470,7 +470,8 @@ def test_a_trial_in_which_somebody_else_kills_a_node_runs_again(tmp_path: Path) 
         "--no-report",
     )
     process = subprocess.Popen([*COMMAND, *words, "-o", str(out)], cwd=ROOT, stderr=subprocess.PIPE, text=True)
-    (launcher,) = wait_until(psutil.Process(process.pid).children, "the launcher")
+    command = psutil.Process(process.pid)
+    (launcher,) = wait_until(lambda: [it for it in command.children() if it.children()], "the launcher")
     wait_until(lambda: len(launcher.children()) == 5, "five nodes")
     # Only a trial makes a node send heartbeats
     node = launcher.children()[0]

@@ -31,7 +31,7 @@ from bench.runs.storage.manifest import ClockPair
 from tests import ROOT
 from tests.helpers.in_process import succeed
 from tests.helpers.virtual_trials import plan, run_real
-from tests.helpers.waiting import wait_until
+from tests.helpers.waiting import is_running, wait_until
 from tests.helpers.written_runs import run_of, trials
 
 OPTIONS = {
@@ -212,13 +212,6 @@ def test_no_process_outlives_a_virtual_run(number, tmp_path):
     wait_until(lambda: not any(map(is_running, children)), "the end of all processes")
     if number == signal.SIGINT:
         assert "other_load" in json.loads((tmp_path / "manifest.json").read_text())
-
-
-def is_running(process):
-    try:
-        return process.status() != psutil.STATUS_ZOMBIE
-    except psutil.NoSuchProcess:
-        return False
 
 
 def test_the_nodes_of_an_interrupted_run_are_no_other_load(monkeypatch):

@@ -17,7 +17,7 @@ from typing import assert_never
 
 import msgspec
 
-from bench._support.host.fork import die_with_parent
+from bench._support.host.fork import adopt_orphans, die_with_parent
 from bench._support.host.helper_hooks import install_hooks
 from bench._support.host.node_capacity import read_descriptor_limit
 from bench.engines.processes.control.interactive_trial import InteractiveTrialRunner, decode_request
@@ -178,6 +178,7 @@ def prepare_process() -> Connection:
     descriptor = int(sys.argv[1])
     parent = int(sys.argv[2])
     die_with_parent(parent)
+    adopt_orphans()
     # The nodes inherit how signals are handled
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGALRM, check_main_thread)

@@ -11,7 +11,7 @@ import select
 import signal
 import time
 from collections import defaultdict
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from itertools import chain, pairwise
 from multiprocessing import Pipe
@@ -29,6 +29,7 @@ from bench.engines.processes.control.nodes import (
     SuspendedError,
     TrialAbortedError,
 )
+from bench.engines.processes.control.orphans import kill_orphans, mark_node
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.log_records import CRASH_POINT, RECORD, last_record
@@ -163,6 +164,7 @@ class LocalNodes(Nodes):
             return
         try:
             die_with_parent(launcher)
+            mark_node()
             self.run_node(position)
         finally:
             os._exit(1)
@@ -217,8 +219,9 @@ class LocalNodes(Nodes):
         super().kill_all()
 
     def mark_dead(self, position: Position) -> None:
-        """Note that a node is dead."""
-        del self.pids[position]
+        """Note that a node is dead, and kill its descendants."""
+        pid = self.pids.pop(position)
+        kill_orphans([pid], alive=self.pids.values())
         self.paused.discard(position)
         self.dead_inboxes.register(self.inboxes[position], select.POLLIN)
 
@@ -247,11 +250,12 @@ class LocalNodes(Nodes):
         os.kill(self.pids[position], signal.SIGCONT)
 
     def stop(self) -> None:
-        """Kill all nodes and close every descriptor."""
+        """Kill all nodes and their descendants, and close every descriptor."""
         for pid in self.pids.values():
             os.kill(pid, signal.SIGKILL)
         for pid in self.pids.values():
             os.waitpid(pid, 0)
+        kill_orphans(self.pids.values())
         for end in chain(*self.pipes):
             end.close()
         for descriptor in self.claim:
@@ -275,11 +279,10 @@ class LocalNodes(Nodes):
     def prepare_trial(self, live: tuple[Position, ...]) -> None:
         """Start and kill nodes until exactly those in `live` are running."""
         wanted = set(live)
-        for position, pid in list(self.pids.items()):
-            ended, _ = os.waitpid(pid, os.WNOHANG)
-            if ended:
-                self.mark_dead(position)
-            elif position not in wanted:
+        for position, _ in self.reap():
+            self.mark_dead(position)
+        for position in tuple(self.pids):
+            if position not in wanted:
                 self.kill(position)
         self.drain()
         self.in_transit.clear()
@@ -406,13 +409,17 @@ class LocalNodes(Nodes):
         for position in positions:
             if self.pending[position] == shm.FAILED:
                 raise TrialAbortedError(self.memory.read_error(position))
-        if not self.pids:
-            return
-        pid, status = os.waitpid(-1, os.WNOHANG)
-        if pid:
-            position = next(it for it, known in self.pids.items() if known == pid)
+        for position, status in self.reap():
             self.mark_dead(position)
             self.handle_exit(position, status)
+
+    def reap(self) -> Iterator[tuple[Position, int]]:
+        """Reap all children that have exited, and yield the position and status of each node."""
+        while self.pids:
+            pid, status = os.waitpid(-1, os.WNOHANG)
+            if not pid:
+                return
+            yield from [(it, status) for it, known in self.pids.items() if known == pid]
 
     def handle_exit(self, position: Position, status: int) -> None:
         """Raise TrialAbortedError with the reason for a node's exit, unless it was planned."""

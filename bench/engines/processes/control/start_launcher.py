@@ -7,24 +7,26 @@ import gc
 import os
 import signal
 from socket import socketpair
+from typing import TYPE_CHECKING
 
 from bench._support.host.python_command import python_command
 from bench._support.import_path import add_working_directory
 
+if TYPE_CHECKING:
+    from bench._support.host.guard import Guard
+
 
 def launch(
-    module: str = "bench.engines.processes.control.launcher", **options: int
+    guard: "Guard", module: str = "bench.engines.processes.control.launcher"
 ) -> tuple[int, int]:
-    """Start a launcher, the `main` of `module`; return its connection's descriptor and its pid.
-
-    The `options` are those of `os.posix_spawn`.
-    """
+    """Start a launcher, the `main` of `module`; return its connection's descriptor and its pid."""
     # The launcher imports this file, too, and needs none of these
     from bench._support.host.children import start_child
     from bench._support.host.limited_prints import output_of_children
     from bench.errors import REPEATABLE
 
     output = output_of_children() or 2
+    group = {} if guard.group is None else {"setpgroup": guard.group}
     ours, theirs = socketpair()
     with theirs:
         theirs.set_inheritable(True)
@@ -37,8 +39,9 @@ def launch(
                 (os.POSIX_SPAWN_DUP2, 1, 2),
             ],
             setsigmask=[signal.SIGINT],  # Ctrl-C in the terminal: the parent decides
-            **options,
+            **group,
         )
+    guard.watch(pid)
     return ours.detach(), pid
 
 

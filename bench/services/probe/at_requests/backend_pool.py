@@ -8,9 +8,9 @@ from multiprocessing import Pipe
 from multiprocessing.connection import Connection
 from pathlib import Path
 
-from bench._support.host.fork import fork
+from bench._support.host.fork import adopt_orphans, fork
 from bench.services.catalogue import get_backend
-from bench.services.infra.process_groups import Servers, SetupError, adopt_orphans
+from bench.services.infra.process_groups import Servers, SetupError
 from bench.services.probe.leader_faults import start_backends
 from bench.services.workload.program_spec import Program
 

@@ -12,6 +12,7 @@ import pytest
 from msgspec.structs import replace
 
 from bench.engines.base.run_on_dask import Cluster
+from bench.engines.hosts.remote_host import AGENT
 from bench.errors import HarnessError
 from bench.runs.storage.reader import read_events, read_rows, stored_events
 from bench.trial.critical_path.find_path import find_critical_path
@@ -108,7 +109,7 @@ def check_lost_host(address, workers, out):
     with begun(*words, *grid) as run:
         run_process = psutil.Process(run.pid)
         run_process.suspend()  # or it might finish first
-        (agent,) = workers[1].children()
+        (agent,) = [it for it in workers[1].children() if AGENT in it.cmdline()]
         listening = [it.laddr.ip for it in agent.net_connections() if it.status == psutil.CONN_LISTEN]
         assert listening == [HOSTS[1]]
         agent.kill()

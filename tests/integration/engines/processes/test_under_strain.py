@@ -13,6 +13,7 @@ import msgspec
 import psutil
 import pytest
 
+from bench._support.host.guard import Guard
 from bench.cli import cli
 from bench.engines.processes.control.start_launcher import launch
 from bench.engines.processes.ipc.launcher_protocol import Open
@@ -48,7 +49,7 @@ def test_a_cluster_leaves_no_process_and_no_descriptor() -> None:
 
 def test_a_launcher_whose_parent_hangs_up_ends_without_a_word(capfd: pytest.CaptureFixture[str]) -> None:
     for read in (False, True):
-        descriptor, pid = launch()
+        descriptor, pid = launch(Guard())
         connection = Connection(descriptor)
         connection.send_bytes(msgspec.msgpack.encode(Open(16, ("ring",))))
         if read:

@@ -6,7 +6,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
 
 import psutil
@@ -15,7 +15,7 @@ import pytest
 from bench._support.host.platforms import IS_LINUX
 from bench.runs.options.settings import choose_settings
 from tests import ROOT
-from tests.helpers.waiting import wait_until
+from tests.helpers.waiting import is_running, wait_until
 
 ENVIRONMENT = os.environ | {"PYTHONPATH": str(ROOT / "tests" / "helpers" / "macos") if IS_LINUX else ""}
 POOL = """
@@ -35,12 +35,6 @@ def run(*words: str, code: int = 0) -> str:
 def sweep(out: Path, options: str) -> list[dict[str, str]]:
     run("-m", "bench", "run", "--profile", "pipes", *options.split(), "-t", "1", "--no-report", "-o", str(out))
     return list(csv.DictReader((out / "trials.csv").read_text().splitlines()))
-
-
-def is_running(process: psutil.Process) -> bool:
-    with suppress(psutil.NoSuchProcess):
-        return process.status() != psutil.STATUS_ZOMBIE
-    return False
 
 
 @contextmanager
@@ -141,7 +135,7 @@ worker = SpawnedProcess(worker_main, exec, ["print(flush=True)\\nwhile True: pas
 worker.wait()
 """
     with started(script) as (harness, family):
-        assert len(family) == 1
+        assert len(family) == 2  # the guard and the worker
         harness.kill()
 
 
