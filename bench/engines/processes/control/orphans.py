@@ -9,18 +9,24 @@ from collections.abc import Collection
 from contextlib import suppress
 
 from bench._support.host.marks import UNMARKED, kill_marked, read_mark, set_mark
+from bench.trial.loader.origin import origins
+
+
+def read_family() -> int:
+    """Return the launcher's mark; `UNMARKED` for the catalogue, which starts no process."""
+    return read_mark() if origins else UNMARKED
 
 
 def mark_node() -> None:
     """Give a new node its mark, in the family that it has inherited from the launcher."""
-    family = read_mark()
+    family = read_family()
     if family != UNMARKED:
         set_mark(family + os.getpid())
 
 
 def kill_orphans(dead: Collection[int], alive: Collection[int] = ()) -> None:
     """Kill the descendants of the nodes with the pids `dead`, which have been reaped."""
-    family = read_mark()
+    family = read_family()
     if family == UNMARKED:
         return
     marks = {family + pid for pid in dead}
