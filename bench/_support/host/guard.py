@@ -44,7 +44,7 @@ class ShellGuard(Guard, ABC):
         reader, _lifelines[self] = os.pipe()
         # The kernel sends SIGHUP to an orphaned group that has a paused member
         shell = ["/bin/sh", "-c", f"trap '' HUP; read line; {command}"]
-        streams = [(os.POSIX_SPAWN_DUP2, reader, 0)]
+        streams = [(os.POSIX_SPAWN_DUP2, reader, 0)]  # type: ignore[attr-defined, unused-ignore]
         self.pid = start_child(shell, os.environ, file_actions=streams, setpgroup=0)
         os.close(reader)
         marks.set_mark(marks.UNMARKED, self.pid)  # or the guard of this process would kill it

@@ -77,7 +77,7 @@ def kill_marked(marks: Container[int]) -> bool:
             if read_mark(pid) in marks:
                 has_killed = True
                 with suppress(OSError):
-                    os.kill(pid, signal.SIGKILL)
+                    os.kill(pid, signal.SIGKILL)  # type: ignore[attr-defined, unused-ignore]
     return has_killed
 
 
