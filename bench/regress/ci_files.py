@@ -3,10 +3,9 @@
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-import msgspec
-
 from bench._support.ci_output import JUnitCase, append_markdown, write_junit
 from bench._support.escaping import escape_markdown, quote_markdown
+from bench._support.shared_paths import share_json, sharing
 from bench._support.text_files import escape_controls
 from bench._support.text_tables import as_markdown, make_table
 from bench._support.verdict import Decision
@@ -89,7 +88,7 @@ def write_smaller_is_better(path: Path, conclusion: Conclusion) -> None:
         if note := explain_count(result):
             entry["extra"] = note
         entries.append(entry)
-    path.write_bytes(msgspec.json.encode(entries))
+    path.write_bytes(share_json(entries))
 
 
 # -- Markdown ------------------------------------------------------------------------------------
@@ -102,7 +101,8 @@ def write_gate_summary(path: Path, conclusion: Conclusion) -> None:
     parts = [f"{sign} **Message counts.** {escape_markdown(verdict.format_line())}"]
     if table := tabulate_verdict(conclusion.results):
         parts.append(as_markdown(table))
-    parts += describe_first_failure(conclusion)
+    with sharing():
+        parts += describe_first_failure(conclusion)
     parts += [f"⚠️ {escape_markdown(warning)}" for warning in list_warnings(conclusion)]
     parts += list_deviating(conclusion.results)
     append_markdown(path, parts)
