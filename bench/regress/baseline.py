@@ -25,6 +25,7 @@ from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import CountSample, Mean, count_messages, is_message_type
 from bench.regress.worst_cases import WORST_FOUND
 from bench.trial.loader.infer_class_name import split_name
+from bench.trial.row import SCHEMA
 
 BASELINE = Path("results/baseline.json")  # unless the user names another
 
@@ -101,7 +102,9 @@ class Baseline(msgspec.Struct):
         """Return the algorithms whose trials an earlier version has run, and not stored."""
         samples = {case: it for case, it in self.entries.items() if isinstance(it, CountSample)}
         current = {algorithm_label(case) for case, it in samples.items() if it.totals is not None}
-        return set(self.labels) - current
+        # Today's version stores no trials either, if no election of the algorithm succeeds
+        earlier = (it for it in self.labels if identity_of(self.entries, it).schema < SCHEMA)
+        return set(earlier) - current
 
     def check_no_conflict(self, path: Path, labels: Mapping[str, str], update: bool) -> None:
         """Reject a file with merge conflicts, unless `update` rewrites all of them."""

@@ -47,6 +47,7 @@ from bench.regress.idle_trials import (
     count_idle,
     measure_settling,
     prolong,
+    run_idle,
 )
 from bench.regress.measurements import ExactMeasurement, HeartbeatMeasurement, IdleMeasurement
 from bench.regress.sampled.cases import SampledCase, format_case_parameters
@@ -217,7 +218,7 @@ def check_idle(algorithm: str) -> Iterator[ExactMeasurement]:
     if measure_settling(first) is None:
         yield replace(measured, lapse="no leader becomes stable")
         return
-    execution = CheckedSimulator().run(scenario)
+    scenario, execution = run_idle(scenario)
     during = f"in {IDLE_PERIODS:,} heartbeat periods in which nothing fails"
     wrong = list[str]()
     if execution.monitor.violations:

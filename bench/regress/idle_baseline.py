@@ -12,13 +12,13 @@ from msgspec.structs import replace
 from bench._support.plural import pluralize
 from bench.oracle.checked_simulation import CheckedSimulator
 from bench.regress.case_result import Move
-from bench.regress.idle_trials import IDLE_CASE, IDLE_PERIODS, count_heartbeats, count_idle
+from bench.regress.idle_trials import IDLE_CASE, IDLE_PERIODS, count_heartbeats, count_idle, reseed
 from bench.regress.measurements import ExactMeasurement, HeartbeatMeasurement, IdleMeasurement
 from bench.regress.sampled.samples import Measure
 from bench.regress.stored_cases import StoredCases
-from bench.trial.scenario import Scenario, trial_seed
 
 OTHER_SEEDS = 20
+MAX_CALM_SEEDS = 5  # of those; at any rate of elections, chance then fails at most 1 edit in 250
 # With normal noise, one trial is so far below the mean of 20 others in one of 19,000 comparisons
 NOISE_DEVIATIONS = 5
 EDGE_PERIODS = 2  # by which the ends of the idle trial may move against a regular message
@@ -31,7 +31,7 @@ def add_baseline(measured: ExactMeasurement, stored: StoredCases) -> ExactMeasur
         measured = replace(measured, before=stored.idle.messages, idle_before=stored.idle)
         if measured.lapse or measured.wrong or measured.idle == stored.idle:
             return measured
-        executions = map(CheckedSimulator().run, _reseed(measured.scenario))
+        executions = map(CheckedSimulator().run, reseed(measured.scenario, OTHER_SEEDS))
         return replace(measured, others=tuple(map(count_idle, executions)))
     if isinstance(measured, HeartbeatMeasurement) and measured.messages != measured.before:
         if measured.before is None or measured.lapse or measured.proven:
@@ -39,7 +39,7 @@ def add_baseline(measured: ExactMeasurement, stored: StoredCases) -> ExactMeasur
         # The release that added the idle case was the first to wait
         if measured.is_late and not stored.would_have_run(IDLE_CASE):
             return replace(measured, before=None, not_compared=COUNTED_EARLY)
-        others = (count_heartbeats(it).messages for it in _reseed(measured.scenario))
+        others = (count_heartbeats(it).messages for it in reseed(measured.scenario, OTHER_SEEDS))
         return replace(measured, others=tuple(others))
     return measured
 
@@ -85,16 +85,10 @@ def describe_idle_move(measured: IdleMeasurement) -> Move:
     return replace(move, reasons=[f"{seen}: {move.reasons[0]}"])
 
 
-def _reseed(scenario: Scenario) -> list[Scenario]:
-    """Return the same trial with other random numbers."""
-    seeds = (trial_seed(scenario.seed, scenario.n, rep) for rep in range(OTHER_SEEDS))
-    return [replace(scenario, seed=seed) for seed in seeds]
-
-
 def _has_moved(before: int, now: float, others: Sequence[int], slack: float = 0) -> bool:
     """Return whether the counts with other seeds confirm a move of more than `slack` messages."""
-    # However widely a count is spread, it was not likely to be 0 if no seed gives that
-    if before == 0 and min(now, *others) > 0:
+    # However widely a count is spread, all `IDLE_SEEDS` hardly gave 0 if few seeds do
+    if before == 0 and now > 0 and others.count(0) <= MAX_CALM_SEEDS:
         return True
     # Nor need a count be beyond its slack to have ended for good
     if before > 0 and max(now, *others) == 0:

@@ -7,14 +7,15 @@ from msgspec.structs import replace
 
 from algorithms.model import Periodic
 from bench.oracle.checked_simulation import RUNAWAY_EVENTS, CheckedSimulator
-from bench.trial.execution_record import Execution, StopReason
+from bench.trial.execution_record import COMPLETE, Execution, StopReason
 from bench.trial.faults.parser import parse_joined
-from bench.trial.scenario import Scenario
+from bench.trial.scenario import Scenario, trial_seed
 
 SETTLING_PERIODS = 100.53  # no round number, at which rounding would decide if a message counts
 COUNTED_PERIODS = 10
 IDLE_PERIODS = 1000
 IDLE_NODES = 3
+IDLE_SEEDS = 4  # that must all be without an election, for a cluster to count as calm
 IDLE_CASE = f" idle n={IDLE_NODES}"
 MAX_EVENTS = 10 * RUNAWAY_EVENTS
 
@@ -67,6 +68,27 @@ def count_heartbeats(scenario: Scenario) -> Heartbeats:
     # The two trials differ only in how long they go on
     messages = count(SETTLING_PERIODS + COUNTED_PERIODS) - count(SETTLING_PERIODS)
     return Heartbeats(messages, is_late)
+
+
+def reseed(scenario: Scenario, count: int) -> list[Scenario]:
+    """Return the same trial with other random numbers."""
+    seeds = (trial_seed(scenario.seed, scenario.n, rep) for rep in range(count))
+    return [replace(scenario, seed=seed) for seed in seeds]
+
+
+def run_idle(first: Scenario) -> tuple[Scenario, Execution]:
+    """Return the first of a few idle trials that sends more than heartbeats, or else the first.
+
+    One trial without an election would say little about a leader that resigns at random.
+    """
+    execution = CheckedSimulator().run(first)
+    if count_idle(execution).messages or execution.stop not in COMPLETE:
+        return first, execution
+    for scenario in reseed(first, IDLE_SEEDS - 1):
+        other = CheckedSimulator().run(scenario)
+        if count_idle(other).messages:
+            return scenario, other
+    return first, execution
 
 
 def count_idle(execution: Execution) -> IdleCounts:

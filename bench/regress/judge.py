@@ -22,7 +22,7 @@ from bench.regress.sampled.cases import list_periodic_kinds
 from bench.regress.sampled.defects import describe_defect, find_rerun
 from bench.regress.sampled.mean_comparison import format_percent_change
 from bench.regress.sampled.message_attribution import SAFETY_VIOLATION
-from bench.regress.sampled.new_samples import LeftOut, could_all_fail
+from bench.regress.sampled.new_samples import LeftOut, could_all_fail, describe_limits
 from bench.regress.sampled.paired_comparison import Direction
 from bench.regress.sampled.samples import Measure
 from bench.regress.sampled.traffic import count_shown
@@ -170,7 +170,7 @@ def _excuse_worst(measured: WorstMeasurement) -> str | None:
     # The old code may have had that election, too
     if measured.worst.messages > max(before, repeated) and not has_grown:
         return "found by a new search"
-    return CHANCE if measured.differs_by_chance else None
+    return "not confirmed by other seeds" if measured.differs_by_chance else None
 
 
 def _compute_rise(count: Count) -> float:
@@ -289,8 +289,11 @@ def _describe_move(compared: Comparison, is_slower: bool) -> Move:
     together = compared.find_group()
     if rises := compared.select(Direction.RISE):
         measure = next(iter(rises))  # the first explains the others
+        reasons = compared.describe(Direction.RISE)
+        if measure == Measure.FAILED and _never_ends(compared):
+            reasons[0] += f": {describe_limits(compared.case.scenario(0))}"
         return Move(
-            compared.describe(Direction.RISE),
+            reasons,
             is_rise=True,
             measure=measure,
             increase=explain_rise(compared, measure),
@@ -300,6 +303,14 @@ def _describe_move(compared: Comparison, is_slower: bool) -> Move:
         return Move()
     measure = next(iter(compared.select(Direction.FALL)), Measure.MESSAGES)
     return Move(compared.describe(Direction.FALL), measure=measure, together=together)
+
+
+def _never_ends(compared: Comparison) -> bool:
+    """Return whether each trial ran into a limit. With made-up parameters, it may have raised."""
+    now = compared.now
+    return (
+        now.unfinished == now.trials and not now.defects and compared.case.has_declared_parameters
+    )
 
 
 def _explain_difference(

@@ -45,8 +45,10 @@ def explain_count(result: CaseResult) -> str | None:
     elif result.name.endswith(IDLE_CASE):
         notes.append(f"beside the heartbeats of {IDLE_PERIODS:,} periods")
     has_number = result.count.is_stopped or current_count(result) is not None
-    if result.count.remark and has_number and result.count.now != baseline_count(result):
-        notes.append(result.count.remark)
+    # The remark would seem to excuse a violation
+    remark = None if result.violation and not result.count.is_stopped else result.count.remark
+    if remark and has_number and result.count.now != baseline_count(result):
+        notes.append(remark)
     return ", ".join(notes) or None
 
 

@@ -47,7 +47,7 @@ class Line(NamedTuple):
 def tabulate_verdict(results: Sequence[CaseResult], names: Iterable[str] = ()) -> Table | None:
     """Return the table of the algorithms that have changed or fail, and of those that are named."""
     deciding = [case for statuses in DECIDING for case in select_cases(results, *statuses)]
-    changed = [it for it in results if it.move.reasons or it.slower or has_other_trials(it)]
+    changed = list(filter(has_changed, results))
     algorithms = dict.fromkeys([*(it.algorithm for it in (*deciding, *changed)), *names])
     # It stands for all cases that did not run on real processes
     algorithms.pop("", None)
@@ -92,6 +92,9 @@ def list_lines(
 ) -> list[Line]:
     """Return the lines of one algorithm, of which the first says why it passes or fails."""
     rows = list(list_rows(algorithm, results))
+    for case in results:
+        if case.algorithm == algorithm and is_restless(case):
+            rows.append(make_case_row(case, name_election(case)))
     if decisive is None:
         first = sum_up_passing(algorithm, results)
     elif decisive.violation or decisive.invalid:
@@ -104,6 +107,17 @@ def list_lines(
         rows = [it for it in rows if it is not row]
     others = [describe_row(row) for row in rows]
     return [first, *others] if first else others
+
+
+def has_changed(case: CaseResult) -> bool:
+    return bool(case.move.reasons or case.slower) or has_other_trials(case) or is_restless(case)
+
+
+def is_restless(case: CaseResult) -> bool:
+    """Return whether a case is the idle one, with other messages than in the baseline."""
+    count = case.count
+    is_idle = isinstance(case.measured, IdleMeasurement) and not case.wrong
+    return is_idle and count.before is not None and count.now != count.before
 
 
 def has_other_trials(case: CaseResult) -> bool:

@@ -23,7 +23,7 @@ from bench.trial.availability import ends_in_deadlock
 from bench.trial.execution_record import StopReason
 from bench.trial.judge_election import find_excuse, was_disconnected
 from bench.trial.row import DEADLOCK
-from bench.trial.scenario import find_algorithm, is_program
+from bench.trial.scenario import Scenario, find_algorithm, is_program
 from bench.trial.withheld import explain_withheld
 
 MAX_ENDLESS_TRIALS = 3  # a new case that begins with so many is left out, since each takes long
@@ -99,8 +99,13 @@ def explain_failure(case: SampledCase) -> str:
     elif ends_in_deadlock(execution, scenario):
         reason = DEADLOCK
     elif execution.stop == StopReason.HORIZON:
-        limits = f"{scenario.limit:,} events or {scenario.horizon / scenario.delta:,.0f} δ"
-        reason = f"an election takes more than {limits}"
+        reason = describe_limits(scenario)
     if case.variation == "ids=large":
         reason += f"; {DECLARE_IDS}"
     return reason
+
+
+def describe_limits(scenario: Scenario) -> str:
+    """Say what it means that the trial of a scenario did not end."""
+    limits = f"{scenario.limit:,} events or {scenario.horizon / scenario.delta:,.0f} δ"
+    return f"an election takes more than {limits}"

@@ -132,3 +132,24 @@ def test_the_table_shows_the_heartbeats_that_fail_the_idle_case(regress):
     regress(update=True)
     _, said = regress(*add_late("self.broadcast(Beat())"))
     assert re.search(r"idle for 1,000 periods +3 +heartbeats +2,002 +3,\d+ +\+[\d.]+ % +worse", said)
+
+
+def test_elections_at_random_are_worse_although_some_seeds_have_none(regress):
+    regress(update=True)
+    code, said = regress(*add_late('self.rng.random() < 1 / 350 and self.set_timer("stand", 0.5)'))
+    assert (code, f"WORSE {IDLE}: an idle cluster held" in said) == (1, True)
+
+
+def test_the_table_shows_idle_elections_that_are_too_rare_to_fail(regress):
+    regress(update=True)
+    code, said = regress(*add_late('self.rng.random() < 1 / 800 and self.set_timer("stand", 0.5)'))
+    assert code == 0
+    assert re.search(r"idle for 1,000 periods +3 +0 +[1-9].* within chance", said)
+
+
+def test_a_first_election_beyond_the_limit_names_it_and_outdates_no_baseline(regress):
+    regress(update=True)
+    too_late = ('"stand", 5)', '"stand", 900)')
+    assert re.search(r"WORSE .* 0% before: an election takes more than .* δ", regress(*too_late)[1])
+    regress(*too_late, update=True, because="it waits")
+    assert "earlier version" not in regress(*too_late)[1]
