@@ -15,11 +15,14 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-# A path begins a word, or follows a short option as in `-o/tmp/run`
-BEFORE_PATH = r"(?:(?<![\w.~/\\…+)\]}*-])|(?<=\s-[a-z])|(?<=^-[a-z]))"
+# A path begins a word, follows a short option as in `-o/tmp/run`, or is that of a file's URL
+IN_URL = r"(?:(?<=://)|(?<=:///))(?=/[^/])"
+BEFORE_PATH = rf"(?:(?<![\w.~/\\…+)\]}}*-])|(?<=\s-[a-z])|(?<=^-[a-z])|{IN_URL})"
 AFTER_NAME = r"(?![\w-]|\.\w)"
 TOP = r"(?:[A-Za-z]:|\.\.|(?=/))"  # a drive, the parent directory, or the root
 PART = r"""[/\\]{1,2}[^\s/\\'"`<>|,:;=()\[\]]+"""  # `repr` doubles a backslash
+# These say nothing about a user, and a parameter such as `/run/lock` need not mean the file
+SYSTEM_DIRECTORIES = ("/dev", "/etc", "/proc", "/run/lock", "/sys", "/var/lock")
 
 
 class Viewpoint(NamedTuple):
@@ -134,18 +137,21 @@ def _respell(word: str) -> str:
 
 
 def _is_of_this_machine(path: Path) -> bool:
-    """Return whether a path leads somewhere here, although the file itself may be missing."""
-    tops = (get_viewpoint().start, Path(os.path.expanduser("~")))
-    if any(path.is_relative_to(top) for top in tops if top.name):
+    """Return whether a path leads to a file here, or into a directory of the user or the run."""
+    start, named = get_viewpoint()
+    own = [start, Path(os.path.expanduser("~"))]
+    own += [it for it in (Path(file).parent for file in named) if os.path.isdir(it)]
+    spellings = (path, Path(os.path.realpath(path)))
+    if any(it.is_relative_to(top) for it in spellings for top in own if top.name):
         return True
-    # The root alone says nothing about a word such as `/leader`
-    return bool(path.parent.name) and os.path.isdir(path.parent)
+    is_of_system = any(path.is_relative_to(it) for it in SYSTEM_DIRECTORIES)
+    return not is_of_system and os.path.lexists(path)
 
 
 def _cut_directories(word: str, named: Iterable[str]) -> str:
     """Shorten a path from the machine of a stored run to what tells it from its namesakes."""
     path = PureWindowsPath(word)  # which splits at either separator
-    others = [*map(PureWindowsPath, named)]
+    others = [PureWindowsPath(it) for it in named if not _is_of_this_machine(Path(it))]
     if not any(other.parts[:2] == path.parts[:2] for other in others):
         return word
     namesakes = [other for other in others if other.name == path.name]

@@ -32,12 +32,20 @@ def start_pool(method):
     return pool
 
 
+def make_semaphore():
+    """Make what each pool of `spawn` has, and note its name."""
+    lock = multiprocessing.get_context("spawn").Lock()
+    Path("semaphore").write_text(lock._semlock.name.lstrip("/"))
+    return lock
+
+
 METHODS = ("fork", "spawn", "forkserver")
 STARTS = {
     "child": lambda: subprocess.Popen(SLEEP),
     "orphan": lambda: os.system("sleep 1000 &"),
     "session": lambda: subprocess.Popen(SLEEP, start_new_session=True),
     "daemon": lambda: subprocess.run(["sh", "-c", "sleep 1000 &"], start_new_session=True, check=True),
+    "semaphore": make_semaphore,
     **{f"executor-{method}": partial(start_executor, method) for method in METHODS},
     **{f"pool-{method}": partial(start_pool, method) for method in METHODS},
 }

@@ -66,6 +66,16 @@ def list_pids() -> set[int]:
     return set()
 
 
+def is_resource_tracker(pid: int) -> bool:
+    """Return whether a process is the one that removes the semaphores of a killed pool.
+
+    `multiprocessing` starts it, and it exits by itself once the pool's processes are gone.
+    """
+    with suppress(OSError), open(f"/proc/{pid}/cmdline", "rb") as command:
+        return b"from multiprocessing.resource_tracker import main" in command.read()
+    return False
+
+
 def kill_marked(marks: Container[int]) -> bool:
     """Kill all other processes that have one of `marks`, and return whether there was any."""
     seen = {os.getpid()}
@@ -74,7 +84,7 @@ def kill_marked(marks: Container[int]) -> bool:
     while new := list_pids() - seen:
         seen |= new
         for pid in new:
-            if read_mark(pid) in marks:
+            if read_mark(pid) in marks and not is_resource_tracker(pid):
                 has_killed = True
                 with suppress(OSError):
                     os.kill(pid, signal.SIGKILL)  # type: ignore[attr-defined, unused-ignore]

@@ -42,10 +42,9 @@ def _find_start(folder: Path, manifest: Manifest) -> Path:
 
 
 def _list_files(manifest: Manifest) -> list[str]:
-    """List the values of a run's settings that may be files."""
+    """List the values of a run's settings that may be files. A parameter may only look like one."""
     files = list(manifest.measurements)
     for grid in manifest.settings.grids if manifest.settings else ():
         files += [split_name(name)[0] for name in grid.names]
         files += [grid.profile, grid.latency]
-        files += [value for chosen in grid.parameters.values() for value in chosen.values()]
     return files

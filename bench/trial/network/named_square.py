@@ -25,7 +25,7 @@ def cut_named_square(rows: list[Row]) -> tuple[list[Row], tuple[str, ...]] | Non
     (first, headings), *body = [(number, pad(cells, width)) for number, cells in rows]
     titles = [*map(_fold, headings)]
     columns = [[cells[at] for _, cells in body] for at in range(width)]
-    named = [_find_places(column, titles) for column in columns]
+    named = [_find_places(columns[at], titles[at], titles) for at in range(width)]
     places = max(named, key=len)
     start = named.index(places)  # the column of the labels
     # A header without a corner, as R writes it, stands above the wrong columns
@@ -54,11 +54,12 @@ def _fold(name: str) -> str:
     return fold_place(WITH_UNIT.sub(r"\1", name))
 
 
-def _find_places(column: list[str], titles: list[str]) -> set[str]:
+def _find_places(column: list[str], title: str, titles: list[str]) -> set[str]:
     """Return the names in a column that are also titles."""
     names = {_fold(cell) for cell in column if cell}.intersection(titles)
     # Round trips may happen to equal the numbers in a header
-    return names if any(is_header([name]) for name in names) else set()
+    are_names = title == "site" or any(is_header([name]) for name in names)
+    return names if are_names else set()
 
 
 def _is_place(title: str, cells: list[str]) -> bool:

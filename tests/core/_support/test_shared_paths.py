@@ -15,6 +15,7 @@ def top(tmp_path, monkeypatch):
     top = tmp_path.resolve()
     for name in ("o'home dir/thesis", "o'home dir/work", "data", "job"):
         (top / name).mkdir(parents=True)
+    (top / "data/b.py").touch()
     (top / "link").symlink_to("o'home dir")
     monkeypatch.setenv("HOME", str(top / "o'home dir"))
     monkeypatch.setattr(sys, "argv", ["election-bench"])
@@ -32,6 +33,8 @@ def top(tmp_path, monkeypatch):
         ("", "{home}/thesis/a.py", "~/thesis/a.py"),
         ("o'home dir/work", "{home}/thesis/a.py", "../thesis/a.py"),
         ("o'home dir/work", "{home}/work/gone/a.py", "gone/a.py"),
+        ("job", "sqlite:///{home}/votes.db", "sqlite:///~/votes.db"),
+        ("job", "file://{home}/a.py", "file://~/a.py"),
         ("job", "../o'home dir/thesis/a.py", "~/thesis/a.py"),
     ],
 )
@@ -44,6 +47,12 @@ def test_a_path_is_spelled_from_the_start(top, start, text, shared):
 @pytest.mark.parametrize("text", ["/v3/kv/put", "/leader", "0-1/1-2", "https://example.org/tmp/a", "ms/s", r"a\b"])
 def test_what_is_no_path_stays(text):
     assert share_text(text) == text
+
+
+@pytest.mark.parametrize("text", ["/etc/leader,/home/nobody-here,/run/lock", "/dev/null", "sqlite:///votes.db"])
+def test_a_value_that_names_no_file_of_the_user_stays(top, text):
+    with sharing(Viewpoint(top / "job", (f"{top}/data/b.py",))):
+        assert share_text(text) == text
 
 
 def test_paths_of_another_machine_keep_what_tells_them_apart(top):

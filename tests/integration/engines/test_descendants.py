@@ -341,3 +341,12 @@ with LauncherClient(("{PARENTS}:Parent",), STEP_NS) as client:
             shell.kill()
             os.close(terminal)
             os.close(its_end)
+
+
+def test_a_killed_pool_leaves_no_semaphore(family: Family, tmp_path: Path) -> None:
+    with started(tmp_path, *COMMAND, *RUN.split(), "-a", "parents.py:Parent", WAYS="semaphore") as process:
+        read_to_end(process)
+    family.await_end()
+    names = [note.read_text() for note in family.folder.glob("*/semaphore")]
+    assert names
+    assert not [name for name in names if Path("/dev/shm", f"sem.{name}").exists()]

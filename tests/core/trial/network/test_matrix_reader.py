@@ -176,3 +176,8 @@ def test_a_format_of_others_is_refused_with_what_to_save(tmp_path, text, kind):
     (tmp_path / "sites.txt").write_bytes(text.encode())
     with pytest.raises(ValueError, match=f"it is {kind}; save it as CSV"):
         read_file(str(tmp_path / "sites.txt"))
+
+
+@pytest.mark.parametrize("text", [",site,1,2\n0,1,0,20\n1,2,20,0\n", "site,1,2,remarks\n1,0,20,new\n2,20,0,\n"])
+def test_sites_with_numbers_for_names_define_a_square_too(text):
+    assert parse_table(text).measurement == parse_table("site,1,2\n1,0,20\n2,20,0\n").measurement
