@@ -100,35 +100,44 @@ def name_without_size(result: CaseResult) -> str:
 
 def make_row(algorithm: str, election: str, cases: Sequence[CaseResult]) -> Row | None:
     """Return the row of one kind of election, or None if it has no count at a usual size."""
+    counted = [it for it in cases if count_both(it)[1] is not None or it.not_compared]
+    usual = [it for it in counted if MIN_REGULAR_NODES <= it.n <= max(SERIES_SIZES)]
+    if not usual:
+        return None
+    # A size has a worst case for each choice of initiators
+    shown = max(usual, key=lambda case: (case.n, max(it or 0 for it in count_both(case))))
+    row = make_case_row(shown, election)
+    if row.measure != Measure.MESSAGES:
+        return row
+    return row._replace(formula=describe_formula(algorithm, cases))
+
+
+def describe_formula(algorithm: str, cases: Sequence[CaseResult]) -> str:
+    """Fit a formula to one kind of election; name the baseline's, too, if that has changed."""
+    # The count of a stopped election is only a lower bound
+    if any(case.count.is_stopped or case.count.now is None for case in cases):
+        return ""
+    before, now = collect_counts(cases)
+    # A class would mislead for a few maxima, for a small grid, whose links grow faster than n, and
+    # for the few small sizes that run with heartbeats
+    model = find_algorithm(algorithm).model
+    sampled = [] if model.is_on_graph or model.pulse else cases
+    formula = fit(now, {it.n: it.count.sample for it in sampled})
+    # Chance alone can move a mean to the next class
+    if not formula or not any(case.move.reasons for case in cases):
+        return formula
+    earlier = fit(before, {it.n: it.sample_before for it in sampled})
+    return formula if earlier in ("", formula) else f"{earlier} -> {formula}"
+
+
+def collect_counts(cases: Sequence[CaseResult]) -> tuple[Counts, Counts]:
+    """Return the most messages at each size: in the baseline, and now."""
     before, now = Counts(), Counts()
     for case in cases:
         for series, count in zip((before, now), count_both(case), strict=True):
             if count is not None:
                 series[case.n] = max(count, series.get(case.n, 0))
-    counted = [it for it in cases if it.n in now or it.not_compared]
-    usual = [it for it in counted if MIN_REGULAR_NODES <= it.n <= max(SERIES_SIZES)]
-    if not usual:
-        return None
-    shown = max(usual, key=lambda case: (case.n, max(it or 0 for it in count_both(case))))
-    node_class = find_algorithm(algorithm)
-    is_mean = shown.count.sample is not None
-    # A class would mislead for a few maxima, for a small grid, whose links grow faster than n, and
-    # for the few small sizes that run with heartbeats
-    has_class = is_mean and not node_class.model.is_on_graph and node_class.model.pulse is None
-    row = make_case_row(shown, election)
-    if row.measure != Measure.MESSAGES:
-        return row
-    sampled = cases if has_class else []
-    formula = fit(now, {it.n: it.count.sample for it in sampled})
-    # The count of a stopped election is only a lower bound
-    if any(case.count.is_stopped or case.count.now is None for case in cases):
-        formula = ""
-    # Chance alone can move a mean to the next class
-    if formula and any(case.move.reasons for case in cases):
-        earlier = fit(before, {it.n: it.sample_before for it in sampled})
-        if earlier not in ("", formula):
-            formula = f"{earlier} -> {formula}"
-    return row._replace(formula=formula)
+    return before, now
 
 
 def make_case_row(case: CaseResult, election: str) -> Row:

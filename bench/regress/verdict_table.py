@@ -18,7 +18,7 @@ from bench.regress.election_table import (
     name_without_size,
 )
 from bench.regress.idle_trials import IDLE_PERIODS
-from bench.regress.judge import CHANCE, SLOWER_ELSEWHERE
+from bench.regress.judge import CHANCE
 from bench.regress.measurements import IdleMeasurement
 from bench.regress.sampled.case_group import CaseGroup, sum_up
 from bench.regress.sampled.mean_comparison import format_percent
@@ -133,8 +133,11 @@ def sum_up_passing(algorithm: str, results: Sequence[CaseResult]) -> Line | None
         return None
     compared = [it.comparison for it in own if it.comparison]
     cases = {it.case: it.pairs[Measure.MESSAGES] for it in compared if Measure.MESSAGES in it.pairs}
+    if len(cases) == 1:
+        return None
+    # A clear fall would have made a case better, unless the elections paid for it
     has_fallen = has_moved(cases.values(), Direction.FALL)
-    status = f"fewer, {SLOWER_ELSEWHERE}" if has_fallen else CHANCE
+    status = "fewer, but elections are slower or fail" if has_fallen else CHANCE
     return describe_group(algorithm, sum_up(cases), status)
 
 
