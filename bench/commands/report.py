@@ -212,9 +212,9 @@ def compare(
         check_writable("out", path)
     older = find_run(first)
     newer = find_run(second)
-    viewpoint = read_viewpoint(newer, older)
     if markdown:
-        with sharing(viewpoint):  # the notes of a comparison have commands, too
+        # The notes of a comparison have commands, too
+        with sharing(read_viewpoint(newer, older)):
             found = compare_runs(older, newer)
             click.echo(format_markdown(found), nl=False)
     else:
@@ -232,6 +232,6 @@ def compare(
         from bench.plotting.figure_style_and_save import save_figure
         from bench.report.compare.ratio_plot import plot_ratios_by_cell
 
-        with sharing(viewpoint):
+        with sharing(read_viewpoint(newer, older)):
             save_figure(plot_ratios_by_cell(found), path)
     sys.exit(int(found.fails))

@@ -50,7 +50,7 @@ def read_children_ns() -> int:
 
 
 def list_descendant_threads() -> set[int]:
-    if sys.platform == "linux":
+    if sys.platform == "linux" and IS_LINUX:
         with suppress(ChildProcessError):  # it has no child, which is the quickest to learn
             os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
             own = map(int, os.listdir("/proc/self/task"))

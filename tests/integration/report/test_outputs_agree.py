@@ -18,6 +18,7 @@ from rich.text import Text
 
 from bench import api
 from bench._support.escaping import escape_latex
+from bench._support.shared_paths import share_text
 from bench.report.compare.compare import compare_results
 from bench.report.compare.comparison import COMPARED, STALE_LEADER
 from bench.report.compare.output import describe_changes
@@ -240,7 +241,7 @@ def check_terminal(results, said):
         CONSOLE.print(summary_table(results, CONSOLE.width))
     printed = Text.from_ansi(captured.get())
     text = " ".join(printed.plain.split())
-    assert said.alarms in text
+    assert said.alarms in share_text(text)  # only the terminal has absolute paths
     findings = [block for block in list_blocks(results) if isinstance(block, Finding)]
     assert [finding.sentence for finding in findings] == said.findings
     assert all(f"{finding.topic} {' '.join(finding.text.split())}" in text for finding in findings)
@@ -333,7 +334,7 @@ def list_facts(texts):
 def check_latex(results, said):
     caption = Caption([], [])
     add_warnings([caption], results)
-    assert " ".join(caption.notes) == said.alarms
+    assert share_text(" ".join(caption.notes)) == said.alarms
     assert " ".join(caption.comments).startswith(said.tally)
     check_latex_by_axis(results, said)
     check_latex_by_size(results, said)

@@ -5,6 +5,7 @@ import zlib
 from base64 import b64decode
 from importlib import import_module
 from itertools import combinations
+from os.path import relpath
 from pathlib import Path
 from typing import Any
 
@@ -364,10 +365,10 @@ def test_the_manifest_is_told(tmp_path: Path) -> None:
     calibration = {"16": {"delta_s": 0.06, "burst_s": 0.002}, "8": {"delta_s": 0.05}}
     folder = write_run(tmp_path / "r", [make_trial(0)], calibration=calibration, **manifest)
     text = build_report(folder).read_text()
-    assert "election-bench run -a bully &lt;&amp;&gt;" in text
+    assert "election-bench run -a bully &#39;&lt;&amp;&gt;&#39;" in text
     assert "25.0 µs" in text
     assert "SCHED_BATCH" in text
-    assert f"<code>election-bench report {folder}</code>" in text, "it is not in results/"
+    assert f"<code>election-bench report {relpath(folder)}</code>" in text, "it is not in results/"
     assert text.index("<b>8</b></th><td>50.0</td><td>—</td>") < text.index("<b>16</b></th><td>60.0</td><td>2.00</td>")
 
 

@@ -11,16 +11,17 @@ import pytest
 
 from bench.services.catalogue import RECIPES, SERVERS, format_missing
 from bench.services.harness.trial_worker import TrialRequest, TrialWorker
-from bench.services.model import System
 from bench.trial.faults.plan import Plan
 from tests import ROOT
 from tests.helpers.needs import need_containers, need_system
+from tests.helpers.nightly import parametrize
 from tests.helpers.sockets import list_listeners
 from tests.helpers.waiting import wait_until
 
 ALL_SYSTEMS = dict.fromkeys((*SERVERS.values(), *(recipe.service for recipe in RECIPES.values())))
 # Without those that always have network namespaces, and those that are started like their base class
-SYSTEMS = [it for it in ALL_SYSTEMS if not it.outside and vars(it).keys() & {"prepare", "command"}]
+SYSTEMS = {it.__name__: it for it in ALL_SYSTEMS if not it.outside and vars(it).keys() & {"prepare", "command"}}
+ONLY_AT_NIGHT = ["CephMon", "Kubernetes", "Ovsdb"]  # CI does not install them
 # Prints the ports for clients, and all sockets. It needs a process of its own: importing PySyncObj replaces
 # `socket.inet_ntop`, which psutil calls, by a function that works only on Windows
 LIST_SOCKETS = """
@@ -37,8 +38,9 @@ servers.close()
 """
 
 
-@pytest.mark.parametrize("system", SYSTEMS, ids=lambda it: it.__name__)
-def test_a_server_listens_only_on_loopback(system: type[System]) -> None:
+@parametrize("name", [it for it in SYSTEMS if it not in ONLY_AT_NIGHT], nightly=ONLY_AT_NIGHT)
+def test_a_server_listens_only_on_loopback(name: str) -> None:
+    system = SYSTEMS[name]
     if missing := format_missing(system):
         pytest.skip(missing)
     if system.detaches:

@@ -50,6 +50,7 @@ def test_a_timer_has_its_own_length_and_a_write_is_no_part_of_a_hop():
 
 
 def test_a_message_waits_for_a_paused_node():
+    """The pause ends well before the others would suspect the node, which would start another path."""
     detector = "heartbeat:period=20ms,timeout=80ms"
-    _, log = play("ring", faults="leader-crash+pause:f1,at=90ms,for=55ms", detector=detector, **CLOCKS["virtual"])
+    _, log = play("ring", faults="leader-crash+pause:f1,at=90ms,for=40ms", detector=detector, **CLOCKS["virtual"])
     assert "until the pause ends" in {part.name for part in find_critical_path(log).parts}

@@ -5,6 +5,7 @@ import json
 import shutil
 from collections.abc import Callable
 from dataclasses import replace
+from os.path import relpath
 from pathlib import Path
 
 import pytest
@@ -270,7 +271,7 @@ def test_markdown_is_a_table_and_the_figure_is_drawn(first: Path, second: Path, 
     lines = said.stdout.splitlines()
     assert lines[0] == "- **Worse:** Election messages of Bully, 3 nodes, first election"
     assert lines[1].endswith("% in 1 of 8 trials")
-    assert lines[2].endswith(f"election-bench report {second} --against {first}`")
+    assert lines[2].endswith(f"election-bench report {relpath(second)} --against {relpath(first)}`")
     assert lines[4] == "### `first` and `second`: worse"
     table = [line for line in lines if line.startswith("|")]
     assert len(table) == 3
