@@ -1,6 +1,7 @@
 """Keep one snapshot of each kind of text output. Other tests assert on values, so rewording changes only these."""
 
 from collections.abc import Callable
+from contextlib import chdir
 from pathlib import Path
 
 import pytest
@@ -50,9 +51,11 @@ def figure_headings(folder: Path) -> str:
 
 
 def comparison(folder: Path) -> str:
-    before = read(folder / "before", [make_trial(k) for k in range(12)])
-    after = read(folder / "after", [make_trial(k, violations=int(k == 3)) for k in range(12)])
-    return format_markdown(compare_results(before, after)).replace(str(folder), "results")
+    results = folder / "results"
+    before = read(results / "before", [make_trial(k) for k in range(12)])
+    after = read(results / "after", [make_trial(k, violations=int(k == 3)) for k in range(12)])
+    with chdir(folder):
+        return format_markdown(compare_results(before, after))
 
 
 def paper(folder: Path) -> str:
