@@ -195,7 +195,7 @@ def test_files_are_written_though_nobody_reads_what_is_printed(tmp_path: Path) -
     with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as running:
         assert running.stdout is not None
         running.stdout.close()
-    assert len(ElementTree.parse(junit).getroot()) == 1
+    assert len(ElementTree.parse(junit).findall("testcase")) == 1
 
 
 @pytest.mark.nightly

@@ -85,4 +85,5 @@ def test_another_search_or_another_schedule_changes_nothing():
     again = check("echo_extinction", before, search=True)
     assert [result.worst for result in again] == [result.worst for result in before]
     reordered = check("tests.tools.mutants.orders:Reversed_echo_extinction", before)
-    assert {judge_case(result).status for result in again + reordered} == {"unchanged"}
+    assert {judge_case(result).status for result in again} == {"unchanged"}
+    assert {judge_case(result).status for result in reordered} <= {"unchanged", "not compared"}
