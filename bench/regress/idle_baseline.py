@@ -90,7 +90,7 @@ def _has_moved(before: int, now: float, others: Sequence[int], slack: float = 0)
     # However widely a count is spread, all `IDLE_SEEDS` hardly gave 0 if few seeds do
     if before == 0 and now > 0 and others.count(0) <= MAX_CALM_SEEDS:
         return True
-    # Nor need a count be beyond its slack to have ended for good
+    # A count that is now 0 with every seed has fallen, even if only within its slack
     if before > 0 and max(now, *others) == 0:
         return True
     shift = fmean(others) - before
