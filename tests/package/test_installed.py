@@ -258,6 +258,29 @@ def verdicts(run):
     return {row["verdict"] for row in rows(run)}
 
 
+def test_the_manuals_workflow_gates_a_project_that_holds_the_wheel(wheel, tmp_path):
+    need("bash")
+    page = (ROOT / "bench/docs/gate.md").read_text()
+    pip_install, gate, verify = re.findall(r"^ +- run: (.*)", page, re.MULTILINE)
+    record = re.findall(r"^\$ (election-bench regress .* --update)$", page, re.MULTILINE)[0]
+    project = tmp_path / "project"
+    project.mkdir()
+    shutil.copy(wheel, project)
+    algorithm = Path(shutil.copy(ROOT / "bench/docs/programs/lcr.py", project))
+    home = install(project.glob(pip_install.removeprefix("pip install ")), tmp_path / "env")
+    path = f"{home / 'bin'}{os.pathsep}{os.environ['PATH']}"
+    environment = os.environ | {"PATH": path, "CI": "true", "GITHUB_STEP_SUMMARY": "summary.md"}
+
+    def run_step(command):
+        return subprocess.run(["bash", "-c", command], cwd=project, env=environment, check=False).returncode
+
+    assert [run_step(command) for command in (record, gate, verify)] == [0, 0, 0]
+    announce = "self.send(NEXT, Leader(self.id))"
+    algorithm.write_text(algorithm.read_text().replace(announce, f"{announce}; {announce}"))
+    assert run_step(f"{gate} --exitfirst") == 1
+    assert re.findall("PASS|FAIL", (project / "summary.md").read_text()) == ["PASS", "FAIL"]
+
+
 def test_the_module_is_the_command(installed, tmp_path):
     usage = check(installed / "bin" / "python", "-m", "election_bench", "--help", cwd=tmp_path)
     assert "-m election_bench" in usage.splitlines()[0]
