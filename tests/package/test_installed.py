@@ -276,7 +276,7 @@ def test_the_manuals_workflow_gates_a_project_that_holds_the_wheel(wheel, tmp_pa
 
     assert [run_step(command) for command in (record, gate, verify)] == [0, 0, 0]
     announce = "self.send(NEXT, Leader(self.id))"
-    algorithm.write_text(algorithm.read_text().replace(announce, f"{announce}; {announce}"))
+    algorithm.write_text(algorithm.read_text().replace(announce, f"{announce}; self.send(NEXT, Token(0))"))
     assert run_step(f"{gate} --exitfirst") == 1
     assert re.findall("PASS|FAIL", (project / "summary.md").read_text()) == ["PASS", "FAIL"]
 
