@@ -2,6 +2,23 @@
 
 The command line, the parser, the engines and the report all read this table. Every `--help` loads
 it, so it imports nothing of ours, and only names its parsers.
+
+To add an option:
+
+1. Add an entry to `RUN_OPTIONS`, and the typed fields that CONTRIBUTING.md shows. An option without
+   a `Value`, such as `--out`, has no typed fields; it is a parameter of `run` in `cli.py`.
+2. Use the value of each grid, usually in `make_grid_scenario`.
+3. Give the option two values in `tests/helpers/option_values.py`, and see that `TARGETS` in
+   `tests/helpers/option_pairs.py` has the engines that accept it. Tests then check that it changes
+   a trial, and that merges and `compare` obey its role.
+4. If it is a condition, describe its column in `docs/columns.md`, and give that column a value in
+   `tests/core/trial/test_columns.py`.
+5. If it can change a message count, add a line to `VARIATIONS` in `regress/sampled/cases.py`, and
+   one to `list_options` in `regress/sampled/grid.py`.
+
+Runs that were stored before an option existed get its default. So the parser must accept the
+default, and the default must mean what the suite did without the option. A condition holds what was
+asked for, such as `auto`, and never a measured value.
 """
 
 from enum import Enum, auto

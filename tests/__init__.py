@@ -1,4 +1,21 @@
-"""Tests of election-bench; CONTRIBUTING.md says which directory a test belongs in."""
+"""Tests of election-bench; CONTRIBUTING.md says which directory a test belongs in.
+
+Shared builders and fixtures are in `helpers/` and `conftest.py`. What tests run on is in `user_algorithms/`,
+`faulty_algorithms/`, `literature/`, `service_programs/` and `stored_runs/`. A reported election bug becomes a class in
+`faulty_algorithms/known_bugs/`, with a line in `FOUND_BY` of `nightly/verify/test_known_bugs.py`.
+
+Before you move a slow test to a higher tier, make it cheap. `make test TESTS=--durations=20` lists the slowest ones.
+
+- Share a run in a fixture. Tests of layout and wording read `small_bench`, a seeded run like that of `make bench`.
+- Call the function instead of the command, or leave out the figures with the fixture `no_figures`.
+- Pass `--timelines 0` to `verify`, unless the test is about timelines.
+
+On the virtual clock, `LauncherClient(..., fixed_cost_ns=50)` makes real processes repeat exactly, so such a test does
+not need the mark `timing`.
+
+`results/reference` is renewed only for a release. A test may read it, but may not demand that today's code wrote it,
+nor depend on it for layout or wording.
+"""
 
 import os
 import sys

@@ -2,6 +2,8 @@
 
 A path is spelled from the directory in which its run was started, or from `~`, so that it still
 works there. Each format calls `share_text` where it takes text in: see `escaping.py`.
+
+Write the files of a run inside `sharing(results.viewpoint)`, which supplies that directory.
 """
 
 import os

@@ -1,4 +1,8 @@
-"""Read users' text files, however an editor or a spreadsheet has saved them."""
+"""Read users' text files, however an editor or a spreadsheet has saved them.
+
+Use `decode_text` wherever the bytes of such a file become text. Take a checksum of the bytes, and
+not of the text.
+"""
 
 import os
 import re

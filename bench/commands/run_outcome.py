@@ -1,4 +1,7 @@
-"""Show the outcome of a finished run: first the answer, and then the slower figures."""
+"""Show the outcome of a finished run: first the answer, and then the slower figures.
+
+The code of the summary must not import matplotlib, so that the summary need not wait for it.
+"""
 
 import sys
 import time

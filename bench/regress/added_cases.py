@@ -2,6 +2,8 @@
 
 An upgrade must not fail unchanged code. So a case that only a later release runs is reported, and
 fails only under `--update`.
+
+To add a case, give it its place in `sampled/grid.py`, and append its name to `ADDED_CASES`.
 """
 
 # The cases that 0.9.0 did not have. Only append: a baseline stores how many its release knew.

@@ -1,6 +1,8 @@
 """Give all spellings of an option's value one key, by which cells are pooled and paired.
 
 A key is only compared. A run stores the text that was typed, and shows that.
+
+Select and pair cells by `normalize_option`, and faults by `FaultSpec.key`, never by the typed text.
 """
 
 from collections.abc import Mapping, Sequence

@@ -1,6 +1,18 @@
 """List the corrections of the suite, which say what stored trials differ from today's.
 
 Merges, `compare`, resume, replay and the gate all read `CORRECTIONS`.
+
+If a change of the suite gives some trials other rows, add one entry. For a changed algorithm, the
+entry can wait until the release. An entry names a schema that no release has yet, so the first
+entry after a release also raises `SCHEMA` in `row.py`.
+
+The function `applies` selects the affected trials, and a `file` limits the entry to that algorithm
+and its subclasses. Merges then keep the older trials apart, `compare` blames no algorithm for a
+difference in them, resume and replay warn, and the gate does not compare the sampled means of an
+older baseline. If only a few columns change, name them in `columns`.
+
+`tests/integration/trial/test_corrections.py` tests each entry, and asks for an example if none of
+its own fits. Also add a row to the changelog's table of corrected results.
 """
 
 from collections.abc import Callable

@@ -1,4 +1,8 @@
-"""Classify what held while a cut lasted, by one rule for algorithms and real systems."""
+"""Classify what held while a cut lasted, by one rule for algorithms and real systems.
+
+To add an outcome, add a member of `CutOutcome` and its rule here, and its look to
+`report/table/cut_chart.py`.
+"""
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import groupby, pairwise

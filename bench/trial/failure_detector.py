@@ -21,6 +21,9 @@ the predecessor may have missed that.
 
 A suspicion is passed on only once. If a link loses it, a node may never suspect a crashed node that
 it does not watch itself, and no algorithm is blamed for that. `direct` has no such gap.
+
+To add a detector, add a member of `Detector`, its text in `parse_detector`, and a subclass of
+`HeartbeatDetector` that the timing's `start` returns. Every engine then runs it.
 """
 
 import math

@@ -1,6 +1,9 @@
 """Write and read the column `fault_log`, which says what each fault of a trial did.
 
 An entry is `leader-crash: crash 3 (leader) after 0.001200s`, and semicolons separate the entries.
+
+`ENDINGS` lists the actions that end a fault. Ask `has_ending` or `list_ending_times`, so that the
+report, `compare` and `benchmark_election` agree on when a fault ended.
 """
 
 import re

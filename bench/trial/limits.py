@@ -2,6 +2,9 @@
 
 A *guard* stops an algorithm that does far more than any election needs. That counts as reaching the
 horizon. Any other limit says nothing about the algorithm, so a trial beyond it is invalid.
+
+To add such a limit, check it before the run or raise `LimitError`, and list it in `LIMITS` of
+`tests/tools/docs/reference.py`, from which the manual's table is written.
 """
 
 from bench.errors import ElectionBenchError

@@ -2,7 +2,9 @@
 
 A new column is a field here, with a default, its code in `measure_row.py`, and a value in
 `tests/core/trial/test_columns.py`. Older runs read it as empty. `SCHEMA` rises when a column
-changes its meaning; `tests/stored_runs/` keeps a small run of each schema.
+changes its meaning; `tests/stored_runs/` keeps a small run of each schema. If simulations fill the
+new column, list it in `RUN_SPECIFIC_COLUMNS` of `runs/repeated_trials.py`, so that a merge still
+recognises an older trial as a duplicate. Describe it in `docs/columns.md`.
 
 Schema history
     1  first version
@@ -237,7 +239,10 @@ class Trial(Row, kw_only=True):
 
     @property
     def unaccounted(self) -> int:
-        """Count the messages whose fate is unknown: 0 in every sound trial."""
+        """Count the messages whose fate is unknown: 0 in every sound trial.
+
+        An engine must keep sent + duplicated = received + dropped + lost + in flight.
+        """
         ended = self.received + self.dropped + self.lost + self.in_flight
         return self.sent + self.duplicated - ended
 

@@ -1,4 +1,8 @@
-"""Say what two leaders at the same time are called: split brain, or a leader and a stale one."""
+"""Say what two leaders at the same time are called: split brain, or a leader and a stale one.
+
+The report, the player, `live`, `play` and the pytest helper all ask here, so that they agree. The
+scripts of the web pages must not count leaders themselves.
+"""
 
 from enum import StrEnum
 from typing import TYPE_CHECKING, TypeVar

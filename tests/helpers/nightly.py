@@ -1,4 +1,9 @@
-"""Give a test more cases at night, and divide the nightly tests into jobs."""
+"""Give a test more cases at night, and divide the nightly tests into jobs.
+
+A test that is too slow for CI stays in the file of its behaviour, with the mark `nightly`; `parametrize` below marks
+only some of its cases. `pytest --nightly FILE` includes them. `make test-nightly` runs all that CI leaves out, and
+`AREA=report` only one job of it. Keep each job of `AREAS` within 20 minutes.
+"""
 
 from pathlib import Path
 

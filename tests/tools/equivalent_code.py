@@ -2,6 +2,9 @@
 
 Both versions simulate the release's default profile and the small sampled cases of its baseline.
 Nothing is recorded if a row differs that no correction covers.
+
+For a release, run this with the commit of the last one. It writes `bench/trial/loader/equivalent_code.tsv`. Until then,
+runs from before and after any edit of an algorithm's file do not merge.
 """
 
 import argparse

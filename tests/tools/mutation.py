@@ -1,6 +1,9 @@
 """Mutate the code that computes results with mutmut, and count the mutants that its quick tests kill.
 
 It prints the line that each surviving mutant changed. Results stay in build/mutation.
+
+`make mutation` installs mutmut and runs this. Its parts are `trial` (the rows), `data` (the aggregates) and `compare`.
+`MUTATE='trial --sample 300'` tests a random sample of one part; after you have added tests, add `--survivors`.
 """
 
 import argparse

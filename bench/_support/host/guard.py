@@ -2,6 +2,9 @@
 
 A guard is a shell in a process group of its own, so it survives a SIGKILL of ours. It waits for the
 end of a pipe, the lifeline. Those that it guards need not cooperate, so they may be paused or busy.
+
+Every process that runs an algorithm's handlers needs a guard. A function that would simulate in the
+process of the Python API needs `@runs_handlers` of `trial/handlers_apart.py` instead.
 """
 
 import os

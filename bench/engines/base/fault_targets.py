@@ -1,4 +1,9 @@
-"""Resolve the target of an injection to nodes and links, and remember them for its end."""
+"""Resolve the target of an injection to nodes and links, and remember them for its end.
+
+This happens once for each injection, and the `FiredFault` records the result. An engine gets the
+whole `NetworkState`, and all other code reads the record. Only `trial/events.py` works out the
+links again, for older logs that lack them.
+"""
 
 from collections import Counter
 from collections.abc import Sequence

@@ -3,6 +3,8 @@
 To add an engine, write a subclass and name it in `bench/runs/engine_registry.py`. One that runs the
 suite's algorithms subclasses `bench.engines.algorithm_engine.AlgorithmEngine` and needs a single
 method. Whatever reads options raises `BadInputError` for the first one that is wrong.
+
+`tests/core/engines/lockstep.py` is a small, complete engine to start from.
 """
 
 from abc import ABC, abstractmethod

@@ -1,4 +1,7 @@
-"""Run tasks on the workers of a Dask cluster, and return the results in order."""
+"""Run tasks on the workers of a Dask cluster, and return the results in order.
+
+Wrap every call that goes to Dask with `pack`, because a fresh worker cannot import `bench`.
+"""
 
 import logging
 import os

@@ -1,4 +1,8 @@
-"""Connect the `simulate` engine to `run`, and spread its trials over cores or a cluster."""
+"""Connect the `simulate` engine to `run`, and spread its trials over cores or a cluster.
+
+The base class of all engines uses the simulator, and this module uses that base class. So the
+import rules treat this module as standing above its own directory.
+"""
 
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence

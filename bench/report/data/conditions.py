@@ -2,6 +2,9 @@
 
 If the grids of a run differ in a condition, column `fault` says how, as in `leader-crash · dead 0`.
 Nothing parses such a name: `Results.conditions` returns the record that it stands for.
+
+Data frames and `CellKey` hold the name, and not the record, because users index and store them.
+Never compare that name with a fault.
 """
 
 from collections.abc import Callable, Collection, Iterable, Iterator

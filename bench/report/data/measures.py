@@ -1,4 +1,7 @@
-"""Define what a report measures. A new entry in `MEASURES` appears in every output."""
+"""Define what a report measures. A new entry in `MEASURES` appears in every output.
+
+An entry in `COSTS` is only for figures, `table`, `plot` and `report --export`.
+"""
 
 import math
 import re

@@ -3,6 +3,10 @@
 A figure is one entry: its name, a filter of `filters.py`, its measures, an axis, a kind and a
 place. `FigureSpec` describes them. It is drawn if the run has trials for it. Of two entries with
 one name, the first that has trials is drawn.
+
+A figure belongs on the page only if it answers a question that no other part does. Without a
+`place`, only `draw` and `report --figures` have it. A figure outside the folds is also in `report
+--paper`.
 """
 
 from collections.abc import Iterator

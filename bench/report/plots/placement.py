@@ -1,4 +1,9 @@
-"""Cut a drawn figure into the parts that stand in the places of the page."""
+"""Cut a drawn figure into the parts that stand in the places of the page.
+
+`page.py` names the place of each figure. This module then moves surplus panels into a fold, and
+links a figure that is too large for its fold. It omits a panel that compares nothing, and in a fold
+also one whose curves mostly coincide.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

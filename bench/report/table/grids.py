@@ -1,4 +1,10 @@
-"""Define tables of plain text, and lay out a panel of a table by axis as one."""
+"""Define tables of plain text, and lay out a panel of a table by axis as one.
+
+A table is a `Grid`, which `text/terminal_summary.py`, `text/markdown_summary.py`,
+`templates/tables.html.j2` and `plots/latex_tabular.py` render. The heat map of real systems has its
+own template. The rows of `compare`, and those of real systems in the terminal, use
+`_support/text_tables.py`.
+"""
 
 import math
 from collections.abc import Mapping, Sequence

@@ -1,4 +1,7 @@
-"""Make the table with which the page, the terminal and Markdown open: a row for each algorithm."""
+"""Make the table with which the page, the terminal and Markdown open: a row for each algorithm.
+
+To add a column, add a `Group`. All three outputs then have it.
+"""
 
 import math
 from collections.abc import Iterable, Iterator, Sequence

@@ -1,6 +1,9 @@
 """Measure the three properties of an election, and its cost, under one failure pattern.
 
 A cell is a length or a count, and has a mark if something failed. No threshold decides that.
+
+To add a kind of failure to the opening lines, add a `Mark` and its rule here, and its words for the
+terminal to `REMARKS` in `pattern_grids.py`.
 """
 
 from enum import Enum

@@ -1,4 +1,8 @@
-"""Group the cells of equal conditions and size, and decide by one rule which of them are best."""
+"""Group the cells of equal conditions and size, and decide by one rule which of them are best.
+
+Read the cells of the page through `Section.show`, so that a number has the same value everywhere on
+it. `Cell.is_wrong` and `PatternCell.is_failure` decide which cells are red.
+"""
 
 import math
 import re

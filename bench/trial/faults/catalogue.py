@@ -4,6 +4,8 @@ A fault is one function under `@fault`. Its docstring tells users what the fault
 function yields what happens in a trial. The target may depend on the trial: see `Leader`.
 
 A name may have a second form with other parameters, as `crash:NODES` beside `crash:rank=K`.
+
+If a new fault applies to algorithms, also add it to `SAMPLED_FAULTS` in `regress/sampled/cases.py`.
 """
 
 import math

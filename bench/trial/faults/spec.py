@@ -1,6 +1,8 @@
 """Parse the fault of a stored trial once, and answer what reports ask about it.
 
 What a fault does is read from its effects in the catalogue, so every spelling gets one answer.
+
+What it did in one trial is in `trial/fault_log.py`, and `fault_title` gives it its name in reports.
 """
 
 import math

@@ -1,4 +1,8 @@
-"""Say where an algorithm's code comes from, so that every process loads the same."""
+"""Say where an algorithm's code comes from, so that every process loads the same.
+
+An `Origin` lists the files of an algorithm with their checksums. Other processes adopt it, and
+refuse a file that has another checksum.
+"""
 
 import os
 import sys

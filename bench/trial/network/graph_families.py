@@ -1,6 +1,8 @@
 """Build the graphs that `--topology` names, such as `torus` or `geometric:0.35`.
 
 Node processes build them too, so this module does without networkx.
+
+To add a family, write its function, and list it in `PLAIN_FAMILIES` or `RANDOM_FAMILIES`.
 """
 
 from collections.abc import Callable

@@ -1,4 +1,12 @@
-"""Whole elections, event by event: each file of `transcripts/` holds commands, and below each what it prints."""
+"""Whole elections, event by event: each file of `transcripts/` holds commands, and below each what it prints.
+
+A case is a comment, a `trace` command and its output, and an empty line ends it. To add a case, write the comment and
+the command. Then, as after an intended change of behaviour, run `make accept`, and check in the diff that each comment
+still holds.
+
+A transcript shows no writes to stable storage, and heartbeats only if they are on its critical path. Test those on a
+single node, as `test_raft.py` does.
+"""
 
 import re
 import shlex

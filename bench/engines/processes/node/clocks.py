@@ -1,4 +1,8 @@
-"""Tell a node the time, and let it wait: on the wall clock, or on a virtual one."""
+"""Tell a node the time, and let it wait: on the wall clock, or on a virtual one.
+
+A node gets the time of a trial only from its `NodeClock`, and the launcher only from `Nodes.now`.
+That is why both clocks can share all other code.
+"""
 
 import os
 import select
