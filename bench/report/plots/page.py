@@ -5,8 +5,8 @@ place. `FigureSpec` describes them. It is drawn if the run has trials for it. Of
 one name, the first that has trials is drawn.
 
 A figure belongs on the page only if it answers a question that no other part does. Without a
-`place`, only `draw` and `report --figures` have it. A figure outside the folds is also in `report
---paper`.
+`place`, only `draw` and `report --figures` have it. A figure outside the folds is also in
+`report --paper`.
 """
 
 from collections.abc import Iterator

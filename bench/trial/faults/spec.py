@@ -2,7 +2,7 @@
 
 What a fault does is read from its effects in the catalogue, so every spelling gets one answer.
 
-What it did in one trial is in `trial/fault_log.py`, and `fault_title` gives it its name in reports.
+`trial/fault_log.py` says what a fault did in one trial, and `fault_title` names it in reports.
 """
 
 import math
