@@ -1,6 +1,8 @@
 """Parse the fault of a stored trial once, and answer what reports ask about it.
 
 What a fault does is read from its effects in the catalogue, so every spelling gets one answer.
+
+`trial/fault_log.py` says what a fault did in one trial, and `fault_title` names it in reports.
 """
 
 import math
