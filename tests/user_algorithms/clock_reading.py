@@ -59,3 +59,17 @@ class UsesDecorated(Greeting):
 class UsesDefault(Greeting):
     def prepare(self, clock=time.monotonic):
         clock()
+
+
+class ImportsModuleLate(Greeting):
+    def prepare(self):
+        import time as clocks
+
+        self.began = clocks.monotonic()
+
+
+class ImportsNameLate(Greeting):
+    def prepare(self):
+        from datetime import UTC, datetime
+
+        self.began = [datetime.now(zone) for zone in (UTC, None)]

@@ -9,8 +9,8 @@ import sys
 import time
 import uuid
 import warnings
-from collections.abc import Callable, Hashable, Iterator, Sequence
-from dis import get_instructions
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from dis import Instruction, get_instructions
 from types import CodeType, FunctionType, ModuleType
 from typing import Any
 from zlib import crc32
@@ -49,11 +49,35 @@ IDENTITIES: set[Any] = {os.getpid, os.getppid, socket.gethostname, uuid.getnode}
 BETWEEN = ("PUSH_NULL", "PRECALL")  # what some versions of Python do between a name and its call
 
 
-def find_uses(function: FunctionType, code: CodeType) -> Iterator[tuple[Any, str, int]]:
-    """Yield the globals that a function reads, and their attributes, with their lines.
+def find_imports(code: CodeType) -> dict[str, Any]:
+    """Return what the import statements in a function bind, if their modules are loaded."""
+    imported = {}
+    module = value = None
+    for step in get_instructions(code):
+        if step.opname == "IMPORT_NAME":
+            module = value = sys.modules.get(step.argval)
+        elif step.opname == "IMPORT_FROM":
+            value = getattr(module, step.argval, None)
+        elif step.opname.startswith("STORE_") and value is not None:
+            imported[list_variables(step)[0]] = value
+            value = None
+    return imported
 
-    A name that is called without arguments is yielded once more, with parentheses.
+
+def list_variables(step: Instruction) -> tuple[str, ...]:
+    """Return the variables that a step stores or loads; from Python 3.13, there may be two."""
+    return step.argval if isinstance(step.argval, tuple) else (step.argval,)
+
+
+def find_uses(
+    function: FunctionType, code: CodeType, enclosing: Mapping[str, Any] | None = None
+) -> Iterator[tuple[Any, str, int]]:
+    """Yield the globals and imports that a function reads, and their attributes, with their lines.
+
+    A name that is called without arguments is yielded once more, with parentheses. For a nested
+    function, `enclosing` has what the functions around it import.
     """
+    imported = {**(enclosing or {}), **find_imports(code)}
     value = None
     name = ""
     line = code.co_firstlineno
@@ -66,6 +90,9 @@ def find_uses(function: FunctionType, code: CodeType) -> Iterator[tuple[Any, str
             case "LOAD_GLOBAL":
                 value = function.__globals__.get(step.argval)
                 name = step.argval
+            case opname if "LOAD_FAST" in opname or opname == "LOAD_DEREF":
+                name = list_variables(step)[-1]
+                value = imported.get(name)
             case "LOAD_ATTR" | "LOAD_METHOD" if isinstance(value, (ModuleType, type)):
                 value = getattr(value, step.argval, None)
                 name = f"{name}.{step.argval}"
@@ -76,7 +103,7 @@ def find_uses(function: FunctionType, code: CodeType) -> Iterator[tuple[Any, str
         yield value, name, line
     for inner in code.co_consts:
         if isinstance(inner, CodeType):
-            yield from find_uses(function, inner)
+            yield from find_uses(function, inner, imported)
 
 
 def seeded_alternative(value: Any, name: str) -> str | None:

@@ -99,6 +99,9 @@ def test_only_the_whole_profile_checks_its_clock(flags):
     assert any(grid.check_clock for grid in settings.grids) == (not flags)
 
 
-@pytest.mark.parametrize("name", ["UsesInstance", "UsesDataclass", "UsesDecorated", "UsesDefault"])
+@pytest.mark.filterwarnings("ignore::bench.errors.UnrepeatableWarning")
+@pytest.mark.parametrize(
+    "name", ["UsesInstance", "UsesDataclass", "UsesDecorated", "UsesDefault", "ImportsModuleLate", "ImportsNameLate"]
+)
 def test_the_real_time_is_also_found_behind_other_code(name):
     assert choose(algorithms=f"tests.user_algorithms.clock_reading:{name}").clock == "wall"
