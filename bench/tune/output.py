@@ -112,9 +112,10 @@ def list_warnings(experiment: Experiment, found: Candidate) -> Iterator[str]:
         hidden = format_setting(round(2 * options.interval_s, 1))
         yield f"each lost probe may hide an outage of up to {hidden}: repeat with ping -i 0.2"
     calm = [it for it in experiment.candidates if it.is_stable and not it.spurious_per_hour]
-    if calm and found.spurious_per_hour > DEFAULT_BOUND and not gains_clearly(found, calm[0]):
+    if calm and found.spurious_per_hour > DEFAULT_BOUND:
         timeout = format_setting(calm[0].timeout_s)
-        yield f"{timeout} had no spurious elections, at a similar leaderless time: see --target"
+        cost = f"{_format_duration(calm[0].leaderless_s)} a day without a leader"
+        yield f"{timeout} had no spurious elections, and {cost}: to limit elections, give --target"
     if found.leaderless_s_per_day[STEADY] > CLEAR_S_PER_DAY:
         yield f"{STEADY} may still cause elections: try longer --timeouts, or --observe for longer"
     places = len(read_matrix(options.run.get("latency", "")) or ())

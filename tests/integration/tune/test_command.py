@@ -190,6 +190,12 @@ def test_frequent_elections_point_to_a_timeout_without_them(tune, pauses, is_nam
     assert any("2 s had no spurious elections" in line for line in found["answer"]) == is_named
 
 
+def test_a_timeout_without_elections_is_also_named_if_it_costs_much_more_leaderless_time(tune):
+    found = tune("--latency", "1ms", "--pauses", "300ms/10min", "--timeouts", "50ms,500ms", "--observe", "1s")
+    assert found["recommended"]["timeout_s"] == 0.05
+    assert any("500 ms had no spurious elections" in line for line in found["answer"])
+
+
 @pytest.mark.nightly
 def test_the_text_gives_bounds_flags_assumptions_and_a_plot(tmp_path):
     words = ("-a", "etcd", "-t", "5", "--timeouts", "200ms", "--observe", "1s", "-o", "run")
