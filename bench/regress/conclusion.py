@@ -218,6 +218,8 @@ def warn_of_outdated(path: Path, matched: Matched, results: Sequence[CaseResult]
     elif judge_cases(results) == Decision.FAIL:
         return
     elif outdated := select_cases(results, Status.BETTER, Status.NEW, Status.GONE):
+        if select_cases(outdated, Status.NEW):
+            risk += "; that accepts any count of a new case, so run it on code that you trust"
         yield f"{path} is out of date in {format_totals(outdated)}; {risk}"
     elif saving := sum(it.comparison.saves_heartbeats for it in results if it.comparison):
         yield f"{path} is out of date in {pluralize(saving, 'case')} with fewer heartbeats; {risk}"

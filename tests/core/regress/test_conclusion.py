@@ -83,6 +83,7 @@ def test_a_new_case_of_a_recorded_algorithm_passes(tmp_path, monkeypatch, capsys
     SmallGate(tmp_path, monkeypatch, capsys, ["under none n=5", "under none n=6"])
     outputs = regress("-a", "mine.py")
     assert (outputs.code, outputs.terminal.splitlines()[-1]) == (0, "PASS: 2 cases: 1 unchanged, 1 new")
+    assert "that accepts any count of a new case" in outputs.terminal
 
 
 def test_without_a_file_the_last_line_says_that_no_count_was_compared():
