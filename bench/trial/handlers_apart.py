@@ -4,14 +4,16 @@ What a handler starts must end with the call. In the caller's process, it could 
 what the caller's other threads start. So a function that runs handlers moves to a worker there.
 """
 
+import warnings
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from contextvars import ContextVar
 from functools import partial, wraps
 from typing import ParamSpec, TypeVar
 
-from bench._support.host.forked_call import call_quietly, repeat_warnings
+from bench._support.host.forked_call import CaughtWarning, call_quietly, repeat_warnings
 from bench._support.host.worker_pool import WorkerPool
+from bench.errors import ElectionBenchWarning, UnrepeatableWarning
 from bench.trial.loader.origin import origins
 
 Arguments = ParamSpec("Arguments")
@@ -40,8 +42,15 @@ def runs_handlers(function: Callable[Arguments, Result]) -> Callable[Arguments, 
         if workers is None or not origins:  # the catalogue starts no process
             return function(*arguments, **named)
         task = partial(call, *arguments, **named)
-        ((result, caught),) = workers.map_in_order(call_quietly, [task])
+        ((result, caught),) = workers.map_in_order(_call_in_worker, [task])
         repeat_warnings(caught)
         return result
 
     return call
+
+
+def _call_in_worker(task: Callable[[], Result]) -> tuple[Result, list[CaughtWarning]]:
+    """Return the result of a task and the suite's warnings, which a worker otherwise ignores."""
+    warnings.simplefilter("default", ElectionBenchWarning)
+    warnings.simplefilter("ignore", UnrepeatableWarning)  # the caller had it when the class loaded
+    return call_quietly(task)

@@ -138,7 +138,6 @@ def test_a_constant_is_found_however_the_class_reads_it(call, tmp_path, way):
     assert count(call.Caller) == 4
 
 
-@pytest.mark.nightly
 @pytest.mark.parametrize(("engine", "faults"), [("simulate", "none"), ("processes", "leader-crash")])
 def test_pairs_in_a_bare_list_run_with_one_warning(call, tmp_path, engine, faults):
     edit(tmp_path, "    id: int", "    id: int\n    path: list")
@@ -149,6 +148,14 @@ def test_pairs_in_a_bare_list_run_with_one_warning(call, tmp_path, engine, fault
         )
     assert len(said) == 1
     assert set(run.trials["verdict"]) == {"elected"}
+
+
+def test_a_worker_does_not_repeat_the_warning_of_a_clock(call, tmp_path):
+    edit(tmp_path, "Call(self.id)", "Call(self.id + 0 * int(time.process_time()))")
+    edit(tmp_path, "SEEN = [1]", "import time\nSEEN = [1]")
+    with pytest.warns(ElectionBenchWarning, match="process_time may give other results") as said:
+        count("lab/call.py")
+    assert len(said) == 1
 
 
 @pytest.mark.parametrize("engine", ["simulate", "processes"])
