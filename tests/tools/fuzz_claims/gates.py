@@ -210,9 +210,12 @@ def doubt_totals(cases: list[Case], line: str) -> Iterator[tuple[str, str]]:
 
 
 def doubt_headline(gate: Gate, markdown: list[str]) -> Iterator[tuple[str, str]]:
-    """Doubts about the beginning of the summary: the totals, and the smallest case that fails."""
+    """Doubts about the beginning of the summary: the totals, and the first failure.
+
+    That is a broken case, or else one of a main election, as all means here are; and of these the smallest.
+    """
     yield from doubt_totals(gate.cases, markdown[0])
-    ranks = {case.name: (not case.is_wrong, case.n) for case in gate.cases if case.fails}
+    ranks = {case.name: (not case.is_wrong, not case.is_mean, case.n) for case in gate.cases if case.fails}
     found = re.search(r"^Start with (.+? n=\d+):", "\n".join(markdown), re.MULTILINE)
     if ranks.get(found and found[1]) != min(ranks.values(), default=None):
         yield "another case is smaller", str(found)
