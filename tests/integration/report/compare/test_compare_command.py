@@ -2,6 +2,7 @@
 
 import csv
 import json
+import re
 import shutil
 from collections.abc import Callable
 from dataclasses import replace
@@ -383,14 +384,13 @@ def test_users_algorithms_have_their_labels_and_different_colours(tmp_path: Path
 
 
 @pytest.mark.nightly
-def test_markdown_begins_with_a_trial_that_broke_a_promise(first: Path, second: Path, monkeypatch) -> None:
-    monkeypatch.chdir(second.parent)
+def test_markdown_begins_with_a_trial_that_broke_a_promise(first: Path, second: Path) -> None:
     change(second, "kinds.csv", add("count", 9, trial="0", kind="Election"))
     change(second, "trials.csv", add("violations", 1, trial="9"))
     what, how_much, command = compare(first, second, "--markdown").stdout.splitlines()[:3]
     assert what.startswith("- **Worse:** property violations of ")
     assert how_much == "- By how much: in 1 of 8 trials, before in 0 of 8"
-    assert command.endswith("election-bench replay second 9`")
+    assert re.fullmatch(r"- See it: `election-bench replay [^/].*/second 9`", command)
     assert compare(first, first, "--markdown").stdout.startswith("- **Nothing worse**\n")
 
 
