@@ -25,7 +25,7 @@ from tests import ROOT
 from tests.browser.readable import find_unreadable
 from tests.helpers.needs import need_system
 from tests.helpers.nightly import parametrize
-from tests.helpers.waiting import wait_until
+from tests.helpers.waiting import list_launchers, wait_until
 
 AGREED = "view.leaders.length === 1 && view.nodes.every(({ leader, state }) => state || leader === view.leaders[0])"
 RED = "rgb(176, 0, 32)"
@@ -85,7 +85,7 @@ class Live:
 
     def nodes(self) -> list[psutil.Process]:
         """The node processes: the children of the launcher."""
-        (launcher,) = [it for it in psutil.Process(self.command.pid).children() if it.children()]
+        (launcher,) = list_launchers(psutil.Process(self.command.pid))
         return launcher.children()
 
     def end(self) -> None:

@@ -27,3 +27,13 @@ def is_running(process: psutil.Process) -> bool:
     with suppress(psutil.NoSuchProcess):
         return process.status() != psutil.STATUS_ZOMBIE
     return False
+
+
+def list_launchers(command: psutil.Process) -> list[psutil.Process]:
+    """List the children of a command that have children. Other helpers may end meanwhile."""
+    launchers = []
+    for child in command.children():
+        with suppress(psutil.NoSuchProcess):
+            if child.children():
+                launchers.append(child)
+    return launchers

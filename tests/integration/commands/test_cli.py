@@ -31,7 +31,7 @@ from tests.helpers.in_process import refusal
 from tests.helpers.needs import need_linux
 from tests.helpers.nightly import parametrize
 from tests.helpers.run_rows import rows
-from tests.helpers.waiting import wait_until
+from tests.helpers.waiting import list_launchers, wait_until
 
 HUGE = 1 << 16  # nodes: one more than a frame has room for
 
@@ -471,7 +471,7 @@ def test_a_trial_in_which_somebody_else_kills_a_node_runs_again(tmp_path: Path) 
     )
     process = subprocess.Popen([*COMMAND, *words, "-o", str(out)], cwd=ROOT, stderr=subprocess.PIPE, text=True)
     command = psutil.Process(process.pid)
-    (launcher,) = wait_until(lambda: [it for it in command.children() if it.children()], "the launcher")
+    (launcher,) = wait_until(lambda: list_launchers(command), "the launcher")
     wait_until(lambda: len(launcher.children()) == 5, "five nodes")
     # Only a trial makes a node send heartbeats
     node = launcher.children()[0]

@@ -15,7 +15,7 @@ import pytest
 from bench._support.host.platforms import IS_LINUX
 from bench.runs.options.settings import choose_settings
 from tests import ROOT
-from tests.helpers.waiting import is_running, wait_until
+from tests.helpers.waiting import is_running, list_launchers, wait_until
 
 ENVIRONMENT = os.environ | {"PYTHONPATH": str(ROOT / "tests" / "helpers" / "macos") if IS_LINUX else ""}
 POOL = """
@@ -120,7 +120,7 @@ with LauncherClient(("raft",)) as pool:
     pool.finish()
 """
     with started(POOL + script) as (harness, family):
-        (launcher,) = [child for child in harness.children() if child.children()]
+        (launcher,) = list_launchers(harness)
         assert len(family) == 7  # the guard, the launcher and five nodes
         node = launcher.children()[0]
         node.send_signal(signal.SIGSTOP)
