@@ -187,13 +187,14 @@ def test_longer_timeouts_are_added_if_none_meets_the_target(tune, monkeypatch):
 def test_frequent_elections_point_to_a_timeout_without_them(tune, pauses, is_named):
     found = tune("-a", "etcd", "--latency", "lan", "--pauses", pauses, "--timeouts", "2s", "--observe", "1s")
     assert found["recommended"]["timeout_s"] == 1
-    assert any("2 s had no spurious elections" in line for line in found["answer"]) == is_named
+    assert any("2 s has fewer elections" in line for line in found["answer"]) == is_named
 
 
-def test_a_timeout_without_elections_is_also_named_if_it_costs_much_more_leaderless_time(tune):
-    found = tune("--latency", "1ms", "--pauses", "300ms/10min", "--timeouts", "50ms,500ms", "--observe", "1s")
+@pytest.mark.parametrize("pauses", ["300ms/10min", "300ms/10min,2.7s/6h"])
+def test_a_timeout_with_fewer_elections_is_also_named_if_it_costs_much_more_leaderless_time(tune, pauses):
+    found = tune("--latency", "1ms", "--pauses", pauses, "--timeouts", "50ms,500ms", "--observe", "1s")
     assert found["recommended"]["timeout_s"] == 0.05
-    assert any("500 ms had no spurious elections" in line for line in found["answer"])
+    assert any("500 ms has fewer elections" in line for line in found["answer"])
 
 
 @pytest.mark.nightly
