@@ -14,6 +14,7 @@ from bench.runs.options.settings import choose_settings
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
 from tests.helpers.fake_runs import make_trial, write_run
+from tests.helpers.needs import need_system
 
 SWEEP = {"-e": "simulate", "-a": "lcr.py", "-n": "3,5", "-f": "none", "-t": "9"}
 SEND = "self.send(NEXT, Token(self.id))"
@@ -276,6 +277,8 @@ def test_a_reader_that_has_left_does_not_cost_the_report(tmp_path, monkeypatch, 
     ],
 )
 def test_nothing_is_imported_beside_trials_that_feel_the_load(options, profile, expected):
+    if "etcd" in options.get("algorithms", ""):
+        need_system("etcd")
     settings = choose_settings({"algorithms": "bully", "nodes": "3", "faults": "leader-crash"} | options, profile)
     assert may_preload(settings) is expected
 
