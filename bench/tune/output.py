@@ -111,24 +111,13 @@ def list_warnings(experiment: Experiment, found: Candidate) -> Iterator[str]:
     elif options.loss and options.interval_s and 2 * options.interval_s > found.timeout_s:
         hidden = format_setting(round(2 * options.interval_s, 1))
         yield f"each lost probe may hide an outage of up to {hidden}: repeat with ping -i 0.2"
-    yield from _offer_fewer_elections(experiment, found)
+    if not options.target and found.spurious_per_hour > DEFAULT_BOUND:
+        yield "spurious elections count only by their leaderless time; to limit them, give --target"
     if found.leaderless_s_per_day[STEADY] > CLEAR_S_PER_DAY:
         yield f"{STEADY} may still cause elections: try longer --timeouts, or --observe for longer"
     places = len(read_matrix(options.run.get("latency", "")) or ())
     if places > options.n:
         yield f"only the first {options.n} of the matrix's {places} places have a node"
-
-
-def _offer_fewer_elections(experiment: Experiment, found: Candidate) -> Iterator[str]:
-    """Name the timeout with the fewest spurious elections, if it at least halves frequent ones."""
-    options = experiment.options
-    if options.target or found.spurious_per_hour <= DEFAULT_BOUND:
-        return
-    stable = [it for it in experiment.candidates if it.is_stable]
-    calmest = min(stable, key=lambda it: it.spurious_per_hour)
-    if calmest.spurious_per_hour <= found.spurious_per_hour / 2:
-        fewer = f"{format_setting(calmest.timeout_s)} has fewer elections"
-        yield f"{fewer} ({_describe_outcome(options, calmest)}); to limit them, give --target"
 
 
 def _list_trades(options: TuneOptions, found: Candidate, default: Candidate) -> Iterator[str]:

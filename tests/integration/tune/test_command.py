@@ -182,19 +182,19 @@ def test_longer_timeouts_are_added_if_none_meets_the_target(tune, monkeypatch):
     assert result["recommended"]["timeout_s"] > 0.1
 
 
-@pytest.mark.nightly
-@pytest.mark.parametrize(("pauses", "is_named"), [("1.2s/10min", True), ("1.2s/week", False)])
-def test_frequent_elections_point_to_a_timeout_without_them(tune, pauses, is_named):
-    found = tune("-a", "etcd", "--latency", "lan", "--pauses", pauses, "--timeouts", "2s", "--observe", "1s")
-    assert found["recommended"]["timeout_s"] == 1
-    assert any("2 s has fewer elections" in line for line in found["answer"]) == is_named
-
-
-@pytest.mark.parametrize("pauses", ["300ms/10min", "300ms/10min,2.7s/6h"])
-def test_a_timeout_with_fewer_elections_is_also_named_if_it_costs_much_more_leaderless_time(tune, pauses):
-    found = tune("--latency", "1ms", "--pauses", pauses, "--timeouts", "50ms,500ms", "--observe", "1s")
+@pytest.mark.parametrize(
+    ("pauses", "words", "is_named"),
+    [
+        ("300ms/10min", (), True),
+        ("100ms/1h,2s/10min", (), True),  # 2 s is longer than every timeout that is tried
+        ("300ms/week", (), False),
+        ("300ms/10min", ("--target", "1000/day"), False),
+    ],
+)
+def test_frequent_elections_point_to_the_option_that_limits_them(tune, pauses, words, is_named):
+    found = tune("--latency", "1ms", "--pauses", pauses, "--timeouts", "50ms,500ms", "--observe", "1s", *words)
     assert found["recommended"]["timeout_s"] == 0.05
-    assert any("500 ms has fewer elections" in line for line in found["answer"])
+    assert any("give --target" in line for line in found["answer"]) == is_named
 
 
 @pytest.mark.nightly
