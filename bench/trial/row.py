@@ -1,29 +1,11 @@
 """Declare the columns of `trials.csv` and `kinds.csv`.
 
 A new column is a field here, with a default, its code in `measure_row.py`, and a value in
-`tests/core/trial/test_columns.py`. Older runs read it as empty. `SCHEMA` rises when a column
-changes its meaning; `tests/stored_runs/` keeps a small run of each schema. If simulations fill the
-new column, list it in `RUN_SPECIFIC_COLUMNS` of `runs/repeated_trials.py`, so that a merge still
-recognises an older trial as a duplicate. Describe it in `docs/columns.md`.
+`tests/core/trial/test_columns.py`. Older runs read it as empty. If simulations fill the new column,
+list it in `RUN_SPECIFIC_COLUMNS` of `runs/repeated_trials.py`, so that a merge still recognises an
+older trial as a duplicate. Describe it in `docs/columns.md`.
 
-Schema history
-    1  first version
-    2  churn; several faults in one trial, joined by +; fault_log says what was done, and the
-       victim's role
-    3  host and load; trials of real systems, with their own columns: version to acked_lost
-    4  in_force, leaders and elections; lists have a blank after each comma, so that a spreadsheet
-       does not take them for numbers
-    5  unlucky; a paused node does not lead, and times include the work of handlers; refused_acts,
-       and what a lease costs the servers (service_cpu, service_writes_s)
-    6  link_delay, which `fault` held on real processes; the rules that `Scenario.old_rules` names
-    7  a fault may name nodes, a start and a length; the rules that `corrections.py` names;
-       cut_outcome and cut_shape
-    8  further rules of `corrections.py`, mostly for link faults; failover_s under those
-    9  option_clock, guard and counted_s; times of real processes may be those of the virtual clock
-   10  each copy of a broadcast has its own send time; the virtual clock counts helper threads and
-       child processes by their CPU time
-   11  a command without a profile had the conditions of `default`; see `Manifest.old_defaults`;
-       unattributed_s
+`SCHEMA` rises when some trials get other rows, or a column another meaning: see `corrections.py`.
 """
 
 from typing import Any
@@ -37,8 +19,8 @@ from bench.trial.execution_record import (
 )
 from bench.trial.limits import BEYOND_LIMIT
 
-SCHEMA = 11
-NEW_RULES_SCHEMA = 6  # what is older ran under `Scenario.old_rules`
+SCHEMA = 12
+NEW_RULES_SCHEMA = 6  # of 0.5.0, which changed most times and counts
 # Prefixes of the error of a trial that the machine disturbed
 CLOCK_SET = "the clock of this machine was set"
 DISTURBANCES = (CLOCK_SET, MACHINE_STALLED)

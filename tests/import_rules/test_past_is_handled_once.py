@@ -11,14 +11,9 @@ from tests.helpers.sources import list_sources
 REPORT = ROOT / "bench" / "report"
 # What tells the age of a row or a run, and the modules of the report that may use it
 RULES = {
-    r"schema|\w*SCHEMA\w*|old_(rules|network|horizon|ranks)|list_old_settings": {"data/upgrade.py"},
-    r"CORRECTIONS|bench\.trial\.corrections|bench\.runs\.past[\w.]*": {"data/upgrade.py", "data/corrected_trials.py"},
-    r"predated|bench\.report\.data\.corrected_trials": {
-        "data/upgrade.py",
-        "data/corrected_trials.py",
-        "data/load.py",
-        "compare/changed_rules.py",
-    },
+    r"schema|\w*SCHEMA\w*": {"data/upgrade.py", "data/corrected_trials.py"},
+    r"CORRECTIONS|bench\.trial\.corrections": {"data/corrected_trials.py"},
+    r"bench\.report\.data\.corrected_trials": {"data/upgrade.py", "compare/changed_rules.py"},
 }
 
 
@@ -55,10 +50,8 @@ def test_only_loading_asks_how_old_a_run_is() -> None:
         ("plots/timeline.py", "is_old = trials['schema'] < 10"),
         ("table/cells.py", "is_old = results.metadata.schema < 10"),
         ("data/results.py", "from bench.trial.row import NEW_RULES_SCHEMA"),
-        ("compare/changed_rules.py", "is_old = run.metadata.settings.old_rules"),
         ("narrative/clocks.py", "from bench.trial import corrections"),
-        ("page/all_cells.py", "from bench.runs.past.stored_trials import TrialReader"),
-        ("text/summary_csv.py", "is_old = any(results.past.predated)"),
+        ("page/all_cells.py", "from bench.report.data.corrected_trials import name_rules"),
         ("templates/method.html.j2", "{% if manifest.schema < 6 %}"),
     ],
 )

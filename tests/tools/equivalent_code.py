@@ -26,10 +26,9 @@ from bench._support.git import call_git
 from bench.regress.baseline import algorithm_label, read_baseline
 from bench.regress.stored_cases import read_cases
 from bench.runs.code_version import list_built_in_files
-from bench.runs.past.stored_trials import TrialReader
 from bench.runs.repeated_trials import RUN_SPECIFIC_COLUMNS
 from bench.runs.storage.reader import read_manifest, read_rows
-from bench.trial.corrections import CORRECTIONS, list_corrections
+from bench.trial.corrections import describe_corrections
 from bench.trial.loader.checksums import hash_file
 from bench.trial.loader.equivalent_code import TABLE, FileVersion, read_versions
 from tests import ROOT
@@ -105,22 +104,20 @@ def read_cells(run: Path) -> dict[int, dict[str, str]]:
 
 def list_unexplained(old: Path, new: Path) -> Iterator[str]:
     """Describe each trial that differs between two runs of a profile, although no correction covers it."""
-    reader = TrialReader(read_manifest(old))
     before, after = read_cells(old), read_cells(new)
     for row in read_rows(old):
         now = after.get(row.trial, {})
         columns = [name for name, cell in before[row.trial].items() if now.get(name) != cell]
         columns = [name for name in columns if name not in RUN_SPECIFIC_COLUMNS]
-        if columns and not list_corrections(reader.read_row(row)):
+        if columns and not describe_corrections([row]):
             what = f"other {columns[0]}" if now else "missing"
             yield " ".join(filter(None, (row.algorithm, row.parameters, f"under {row.fault}: {what}")))
 
 
-def list_edits(release: Path, schema: int) -> Iterator[FileVersion]:
-    """Pair each edited file with its version in a release, unless a later correction replaces it."""
+def list_edits(release: Path) -> Iterator[FileVersion]:
+    """Pair each edited file with its version in a release."""
     files = {file for name in ALGORITHMS for file in list_built_in_files(name)}
-    replaced = {it.replaced_file for it in CORRECTIONS if it.since > schema}
-    for file in sorted(files - replaced):
+    for file in sorted(files):
         old, new = (checkout / "algorithms" / file for checkout in (release, ROOT))
         if old.exists() and hash_file(old) != hash_file(new):
             yield FileVersion(file, hash_file(new), behaves_like=hash_file(old))
@@ -145,7 +142,7 @@ def check_and_record(release: Path, profiles: Iterable[Path], table: Path = TABL
             lines = [f"{count:5} × {text}" for text, count in unexplained.items()]
             sys.exit("\n".join([*lines, "nothing recorded: undo the change, or list it in bench/trial/corrections.py"]))
         print(f"{profile.stem}: {read_manifest(old).trials:,} trials are as before, or covered by a correction")
-    edits = list(list_edits(release, read_manifest(old).schema))
+    edits = list(list_edits(release))
     record(edits, table)
     print(f"equivalent: {', '.join(edit.file for edit in edits) or 'nothing to record'}")
 

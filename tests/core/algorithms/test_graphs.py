@@ -53,18 +53,16 @@ def test_a_random_regular_graph_comes_from_its_seed(n: int) -> None:
 def test_a_graph_gets_no_new_links_around_the_dead() -> None:
     ring = Graph(6, [(p, (p + 1) % 6) for p in range(6)])
     assert ring.without((2, 3)).neighbours == [[1, 5], [0], [], [], [5], [0, 4]]
-    assert ring.without((2, 3), close_holes=True).neighbours == [[1, 5], [0, 4], [], [], [1, 5], [0, 4]]
     assert ring.without(()) is ring
 
 
 @pytest.mark.parametrize(
     ("name", "n"), [("tree", 9), ("grid", 9), ("torus", 9), ("hypercube", 8), ("random regular", 8)]
 )
-def test_links_go_both_ways_and_the_old_rules_keep_the_living_connected(name: str, n: int) -> None:
+def test_links_go_both_ways(name: str, n: int) -> None:
     graph, ids = get_graph(name, n, 3), tuple(range(10, 10 + n))
     for down in (it for k in range(n - 1) for it in combinations(range(n), k)):
         live = [p for p in range(n) if p not in down]
-        assert len(graph.without(down, close_holes=True).reach(live[0])) == len(live)
         links = {p: graph.links(p, down, ids, False) for p in live}
         for position, ports in links.items():
             for port, (peer, back) in ports.items():

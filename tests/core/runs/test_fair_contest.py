@@ -4,13 +4,10 @@ from collections import defaultdict
 from statistics import mean
 
 import pytest
-from msgspec import json
 from msgspec.structs import replace
 
 from bench.runs.options.settings import choose_settings
-from bench.runs.options.stored_settings import check_resumed
 from bench.runs.plan.trial_numbering import Schedule
-from bench.runs.storage.manifest import Manifest
 from bench.trial.faults.spec import read_fault
 from bench.trial.network.latency import read_matrix
 from tests.helpers.contests import SIM, SIX
@@ -84,17 +81,6 @@ def test_a_run_that_stops_early_or_goes_on_still_spreads_its_initiators():
     schedule = Schedule(choose_settings(SPREAD | {"trials": 16}, "pipes"), {})
     assert {rank // 16 for rank in list_ranks(schedule[:5])} == {0, 1, 2, 3}
     assert len(set(list_ranks(schedule.pick(range(48))))) > 32
-
-
-def test_a_stored_run_keeps_its_initiators_and_resumes():
-    options = SPREAD | {"trials": 4}
-    stored = json.decode(json.encode(Manifest(settings=choose_settings(options, "pipes")).as_stored()))
-    assert list_ranks(Schedule(Manifest.parse(stored).settings, {})) == [40, 23, 55, 8]
-    del stored["settings"]["old_ranks"]
-    older = Manifest.parse(Manifest.parse(stored).as_stored()).settings
-    assert list_ranks(Schedule(older, {})) == [32, 16, 48, 8]
-    check_resumed(older, options, "pipes")
-    check_resumed(older, {}, None)
 
 
 def test_under_each_fault_of_the_default_profile_the_nodes_draw_the_same_numbers():

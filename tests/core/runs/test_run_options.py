@@ -10,8 +10,7 @@ from bench.runs.options.profiles import PROFILE_KEYS
 from bench.trial.row import OPTION_COLUMNS
 
 # Fields and keywords that are no parsed options
-DERIVED_FIELDS = {"profile", "parameters", "also", "all_start", "declared", "routed"}
-DERIVED_FIELDS |= {"waits", "old_rules", "old_horizon", "old_network", "old_ranks"}
+DERIVED_FIELDS = {"profile", "parameters", "also", "all_start", "declared", "routed", "waits"}
 OWN_KEYWORDS = {"out", "profile", "for_", "options"}
 
 

@@ -10,8 +10,6 @@ from bench import api
 from bench.oracle.theorem_check import variants
 from bench.report.table.warnings import describe_searches
 from bench.report.text.text_blocks import Grid, list_blocks
-from bench.runs.past.stored_trials import TrialReader
-from bench.runs.storage.reader import read_manifest, read_rows
 from tests.helpers.extreme_ids import DECLARING, count, list_wrong, plan
 
 
@@ -45,8 +43,6 @@ def test_searched_trials_share_their_ids_but_not_their_luck(tmp_path: Path, ids:
     options = {"algorithms": "raft", "nodes": 4, "faults": "leader-crash", "engine": "simulate", "trials": 20}
     results = api.run(profile="pipes", ids=ids, out=tmp_path / "run", **options)
     assert results.trials[["ids", "seed", "failover_s"]].nunique().tolist() == [1, 20, 20]
-    reader = TrialReader(read_manifest(results.folder))
-    assert not any(reader.read_row(row).has_searched_seed for row in read_rows(results.folder))
 
 
 def test_a_run_of_both_cases_tabulates_each_by_size(tmp_path: Path) -> None:

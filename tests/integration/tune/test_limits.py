@@ -39,13 +39,13 @@ def test_the_candidates_lie_on_both_sides_of_the_limit(tmp_path, monkeypatch, wo
     assert limit in [objection for objection in objections.values() if objection][-1].reason
 
 
-def test_a_place_without_a_node_changes_the_candidates_only_of_an_older_run(tmp_path, monkeypatch):
+def test_a_place_without_a_node_does_not_change_the_candidates(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "near").write_text("0,20,30\n20,0,24\n30,24,0\n")
     (tmp_path / "far").write_text("0,20,30,9000\n20,0,24,9000\n30,24,0,9000\n9000,9000,9000,0\n")
     commands = (["-a", "raft", "-n", "3", "--latency", name] for name in ("near", "far"))
     near, far = (parse_tune_options(tune.make_context("tune", words).params) for words in commands)
-    assert choose_timeouts(near) == choose_timeouts(far) != choose_timeouts(far._replace(old_network=True))
+    assert choose_timeouts(near) == choose_timeouts(far)
 
 
 @pytest.mark.parametrize("loss", [0.001, 0.04, 0.2])

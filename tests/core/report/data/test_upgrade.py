@@ -1,19 +1,8 @@
 """Loading records what the age of each trial means. `test_load.py` has the columns that it changes."""
 
-import pickle
-
 from bench.report.data.load import load_results
-from bench.trial.corrections import CORRECTIONS
-from bench.trial.row import SCHEMA
 from tests import ROOT
 from tests.helpers.written_runs import run_of, served, system_trials, trials
-
-
-def test_a_trial_predates_the_corrections_of_later_schemas(tmp_path):
-    run = run_of(tmp_path / "run", trials(schema=[5, 9, SCHEMA]))
-    since = [{it.since for it in CORRECTIONS if it.reason in reasons} for reasons in run.past.predated]
-    assert [min(it, default=None) for it in since] == [6, 10, None]
-    assert pickle.loads(pickle.dumps(run)).past.predated.equals(run.past.predated)
 
 
 def test_only_older_trials_take_the_downtime_from_a_run(tmp_path):
@@ -25,10 +14,8 @@ def test_only_older_trials_take_the_downtime_from_a_run(tmp_path):
     assert run.select(run.trials["trial"] < 3).has_downtime
 
 
-def test_only_a_run_under_the_old_rules_may_have_its_latency_in_a_fault(tmp_path):
+def test_only_a_run_from_before_schema_6_may_have_its_latency_in_a_fault(tmp_path):
     old = load_results(ROOT / "tests/stored_runs/old_rules/delayed").past
-    assert old.possible_latencies.tolist() == ["20ms"] * 4
     assert old.delayed_faults == {"delay:20ms", "leader-crash+delay:20ms"}
     new = run_of(tmp_path / "run", trials(fault="delay:20ms")).past
-    assert new.possible_latencies.empty
     assert not new.delayed_faults
