@@ -147,7 +147,8 @@ class QuiescenceDetector:
         """
         self.nodes.drain()
         first = self.read_counters()
-        if self.is_busy(first.pending) or (self.dirty and self.paused):  # it takes no marker
+        # As in the simulator, nothing is over while a node is paused: the others may not know yet
+        if self.is_busy(first.pending) or self.paused:
             return False
         if self.dirty:
             self.nodes.run_command(NodeCommand.MARKER, tuple(self.pids))
