@@ -1,11 +1,12 @@
 """Run interactive trials one after another while somebody is watching."""
 
 import time
-from collections.abc import Callable, Generator, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from threading import Condition
 from typing import Any
 
 import msgspec
+from msgspec.structs import replace
 
 from algorithms.model import Model, Position
 from bench.engines.base.interface import Finished, LiveTrial, Settings
@@ -16,6 +17,7 @@ from bench.runs.single_trial import bare_trial_settings
 from bench.trial.execution_record import classify, name_kinds
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import parse_fault
+from bench.trial.faults.plan import Injection
 from bench.trial.faults.planner import make_plan
 from bench.trial.leader_periods import LeaderHistory
 from bench.trial.scenario import find_algorithm
@@ -79,6 +81,7 @@ class LiveSession:
         self.viewers = 0
         self.last_viewer_left = time.monotonic()  # monotonic seconds
         self.error = ""  # why the trial has ended; empty while it runs
+        self.parts = dict[str, int]()  # the `Injection.part` of each fault so far
         # The current trial and its view model, both set by `run`
         self.trial: LiveTrial
         self.view_model: LiveViewModel
@@ -206,7 +209,7 @@ class LiveSession:
         injections = self.view_model.restoring_injections(node)
         if not injections:
             return "There was nothing to restore."
-        self.trial.inject(*injections)
+        self.send_injections(injections)
         return None
 
     def inject(self, request: ViewerRequest) -> str | None:
@@ -215,8 +218,14 @@ class LiveSession:
         if means_leader and not self.view_model.leadership.update(time.monotonic_ns()).leaders:
             return f"There was no leader to {LEADER_VERBS[request.what]}."
         fault = parse_fault(self.format_fault(request))
-        self.trial.inject(*make_plan((fault,), self.trial.scenario.ids, (), 0, 0).injections)
+        self.send_injections(make_plan((fault,), self.trial.scenario.ids, (), 0, 0).injections)
         return None
+
+    def send_injections(self, injections: Sequence[Injection]) -> None:
+        """Pass injections to the trial, where each new fault is a part of its own."""
+        for injection in injections:
+            self.parts.setdefault(injection.fault, len(self.parts))
+        self.trial.inject(*(replace(it, part=self.parts[it.fault]) for it in injections))
 
     def format_fault(self, request: ViewerRequest) -> str:
         """Format a request as a fault specification that reproduces it."""

@@ -68,7 +68,7 @@ class ClusterState:
         self.cuts: list[FiredFault] = []
         # Each timed loss or delay so far, and when those that have ended did so (ns)
         self.impairments: list[FiredFault] = []
-        self.restored = dict[str, int]()
+        self.restored = dict[tuple[str, int], int]()
         self.last_other_fault = 0  # when any other fault last began or ended (ns)
         self.lost_peers = dict[Position, set[Position]]()  # caches `unreachable`
 
@@ -103,7 +103,7 @@ class ClusterState:
             case EventKind.CUT:
                 self.cuts.append(fired)
             case EventKind.HEAL:
-                healed = [cut for cut in self.cuts if cut.name == fired.name]
+                healed = [cut for cut in self.cuts if cut.origin == fired.origin]
                 if healed:
                     self.cuts.remove(healed[0])
         self.lost_peers.clear()
@@ -111,7 +111,7 @@ class ClusterState:
     def note_impairment(self, fired: FiredFault) -> None:
         """Keep what `impaired_since` needs to know of a fault."""
         if fired.what == EventKind.RESTORE:
-            self.restored[fired.name] = fired.time
+            self.restored[fired.origin] = fired.time
         elif fired.what != EventKind.DEGRADE:
             self.last_other_fault = fired.time
         elif read_fault(fired.name).impairs_links:
@@ -161,7 +161,7 @@ class ClusterState:
         start = None
         for fired in self.impairments:
             # Followers give up on a leader up to a timeout after its links have failed
-            is_recent = self.restored.get(fired.name, FOREVER) >= now - timeout
+            is_recent = self.restored.get(fired.origin, FOREVER) >= now - timeout
             if is_recent and (peers := peers_of(leader, fired.links)):
                 absent |= peers
                 start = fired.time

@@ -103,6 +103,12 @@ class FiredFault(msgspec.Struct):
     planned: bool = True  # whether it counts as a fault that should fire
     confirmed: int = 0  # when it had certainly taken effect; 0 if that is at once
     links: Links = ()  # that it cut or degraded
+    part: int = 0  # as in `Injection`; an event log does not keep it
+
+    @property
+    def origin(self) -> tuple[str, int]:
+        """Return what it shares with the other injections of its fault, and with no more."""
+        return self.name, self.part
 
     @property
     def takes_node_down(self) -> bool:

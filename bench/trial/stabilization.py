@@ -16,12 +16,12 @@ TRANSIENT = {*DELAYING, EventKind.CUT, EventKind.SUSPECT}
 
 def ends_with_faulty_links(execution: Execution) -> bool:
     """Return whether a cut, or a timed or targeted loss or delay, was in force at the end."""
-    begun = Counter(it.name for it in execution.fired if it.links)
+    begun = Counter(it.origin for it in execution.fired if it.links)
     if not begun:
         return False
     ends = (EventKind.HEAL, EventKind.RESTORE)
-    ended = Counter(it.name for it in execution.fired if it.what in ends)
-    return any(not fault.startswith(("duplicate:", "reorder:")) for fault in begun - ended)
+    ended = Counter(it.origin for it in execution.fired if it.what in ends)
+    return any(not fault.startswith(("duplicate:", "reorder:")) for fault, _ in begun - ended)
 
 
 def has_stabilized(execution: Execution, scenario: Scenario) -> bool:

@@ -31,6 +31,7 @@ from bench.trial.faults.plan import (
     Leave,
     LoseAnswer,
     NamedNodes,
+    NodeAt,
     OnLinks,
     Pause,
     Plan,
@@ -147,7 +148,7 @@ class FaultInjector:
         self.counted_until = 0
         self.targets = TargetResolver(scenario, plan, cluster)
         self.network: NetworkState = ()
-        self.holds: dict[type[Action], dict[str, set[Position]]] = {Recover: {}, Resume: {}}
+        self.holds: dict[type[Action], dict[int, set[Position]]] = {Recover: {}, Resume: {}}
         self.abandoned = set[Position]()
         self.earliest_end = 0
         self.reminded: dict[Position, Position] = {}
@@ -253,7 +254,7 @@ class FaultInjector:
         before = len(self.fired)
         self.inject(schedule.take_due())
         # A busy machine injects late, but a pause of 200 ms still has to last 200 ms
-        late = {fired.name: fired.time - due for fired in self.fired[before:]}
+        late = {fired.part: fired.time - due for fired in self.fired[before:]}
         schedule.postpone(late)
         pauses = [fired for fired in self.fired[before:] if fired.what == EventKind.PAUSE]
         self.abandon({fired.position for fired in pauses if fired.takes_node_down})
@@ -328,7 +329,7 @@ class FaultInjector:
             self.inject_at(position, aimed.pop(position))
         for position, together in aimed.items():
             for injection in together:
-                self.record(injection.fault, EventKind.HOLD, position, planned=injection.planned)
+                self.record(injection, EventKind.HOLD, position)
         if changed and isinstance(action, Crash):
             self.notify_crashes(*changed)
 
@@ -348,7 +349,7 @@ class FaultInjector:
         held = self.update_holds(injection, meant)
         victims = [it for it in meant if it not in held and self.is_possible(action, it)]
         if victims or self.targets.is_timeline:
-            self.targets.victims[injection.fault] = meant
+            self.targets.victims[injection.part] = meant
         means_all = isinstance(action.target, NamedNodes) and ALL in action.target.words
         counts = injection.planned and (means_all or victims == meant)
         for position in victims:
@@ -366,15 +367,15 @@ class FaultInjector:
             for paused in self.holds[Resume].values():
                 paused.difference_update(nodes)
         if isinstance(action, Crash | Pause):
-            self.holds[type(end_of(action))].setdefault(injection.fault, set()).update(nodes)
+            self.holds[type(end_of(action))].setdefault(injection.part, set()).update(nodes)
         holds = self.holds.get(type(action), {})
-        holds.get(injection.fault, set()).difference_update(nodes)
+        holds.get(injection.part, set()).difference_update(nodes)
         return set[Position]().union(*holds.values())
 
     def inject_at(self, position: Position, injections: Sequence[Injection]) -> None:
         """Apply the common action of some injections to one node, and record each."""
         what = injections[0].action.word
-        noted = [self.record(it.fault, what, position, planned=it.planned) for it in injections]
+        noted = [self.record(it, what, position) for it in injections]
         self.apply(injections[0], position)
         self.confirm(noted)
 
@@ -462,17 +463,16 @@ class FaultInjector:
         if faulty is None:
             return
         self.network += (faulty,)
-        fault = injection.fault
-        self.record(fault, action.word, faulty.position, None, injection.planned, faulty.links)
+        self.record(injection, action.word, faulty.position, links=faulty.links)
         is_timed_rate = isinstance(action, Degrade) or not action.keeps_inner_links
-        if is_timed_rate and read_fault(fault).duration is None:
+        if is_timed_rate and read_fault(injection.fault).duration is None:
             self.prolong(self.grace)
 
     def end_link_fault(self, injection: Injection) -> None:
-        """End the oldest link fault with the injection's text, if one ever began."""
+        """End the link fault of the injection's part, if one ever began."""
         (position,) = self.targets.find_nodes(injection)
-        self.record(injection.fault, injection.action.word, position, planned=injection.planned)
-        ended = next((it for it in self.network if it.fault == injection.fault), None)
+        self.record(injection, injection.action.word, position)
+        ended = next((it for it in self.network if it.part == injection.part), None)
         if ended is None:
             return
         place = self.network.index(ended)
@@ -487,13 +487,12 @@ class FaultInjector:
 
     # -- the record --------------------------------------------------------------------------------
 
-    def record(  # noqa: PLR0913 (the fields of a `FiredFault`)
+    def record(
         self,
-        fault: str,
+        injection: Injection,
         what: str,
         position: Position,
         time: int | None = None,
-        planned: bool = True,
         links: Links = (),
     ) -> FiredFault:
         """Record that a fault is injected, now or at `time` (ns)."""
@@ -501,7 +500,16 @@ class FaultInjector:
         role = "dead" if what in (EventKind.RECOVER, EventKind.HOLD) else self.role_of(position)
         if time is None:
             time = self.cluster.clock
-        fired = FiredFault(fault, what, position, time, role, planned, links=links)
+        fired = FiredFault(
+            injection.fault,
+            what,
+            position,
+            time,
+            role,
+            injection.planned,
+            links=links,
+            part=injection.part,
+        )
         self.fired.append(fired)
         if first:
             self.began = fired.time
@@ -517,7 +525,8 @@ class FaultInjector:
         """Record nodes that killed themselves at a send as planned, and notify the others."""
         assert self.plan.crash_point is not None
         for position, time in crashed.items():
-            self.record(self.plan.crash_point.fault, EventKind.CRASH, position, time)
+            injection = Injection(self.plan.crash_point.fault, Crash(NodeAt(position)))
+            self.record(injection, EventKind.CRASH, position, time)
             self.cluster.crash(position)
         self.notify_crashes(*crashed)
 

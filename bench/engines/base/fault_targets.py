@@ -33,7 +33,7 @@ class TargetResolver:
     """Finds the nodes and links that the injections of one trial mean.
 
     Attributes:
-        victims: the nodes that each fault hit last.
+        victims: the nodes that each fault hit last, by `Injection.part`.
         links: the same for links.
         last_holders: the node that last had each role.
     """
@@ -42,8 +42,8 @@ class TargetResolver:
         self.scenario = scenario
         self.is_timeline = plan.is_timeline
         self.cluster = cluster
-        self.victims: dict[str, list[Position]] = {}
-        self.links: dict[str, FaultyLinks] = {}
+        self.victims: dict[int, list[Position]] = {}
+        self.links: dict[int, FaultyLinks] = {}
         self.last_holders: Sequence[Position] = ()
 
     def find_leader(self) -> Position | None:
@@ -82,7 +82,7 @@ class TargetResolver:
                     return found
                 return found + [NO_NODE for word in words if not roles.select([word])]
             case SameNode():
-                return self.victims.get(injection.fault, [NO_NODE])
+                return self.victims.get(injection.part, [NO_NODE])
             case Nobody():
                 return [NO_NODE]
             case _:
@@ -91,7 +91,7 @@ class TargetResolver:
     def find_links(self, injection: Injection, action: Cut | Degrade) -> FaultyLinks | None:
         """Return the links that an injection means, or None if they do not exist."""
         if injection.follows:  # links that flap stay the same, whatever became of their nodes
-            return self.links.get(injection.fault)
+            return self.links.get(injection.part)
         roles = self.find_roles(injection.has_own_time)
         if isinstance(action.target, NodeAt):
             if action.target.position not in roles.alive:
@@ -103,9 +103,9 @@ class TargetResolver:
             return None
 
         position = _choose_logged_node(action, roles)
-        found = FaultyLinks(injection.fault, action, position, links)
-        self.victims[injection.fault] = [position]
-        self.links[injection.fault] = found
+        found = FaultyLinks(injection.part, action, position, links)
+        self.victims[injection.part] = [position]
+        self.links[injection.part] = found
         return found
 
 

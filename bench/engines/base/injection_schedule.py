@@ -20,8 +20,8 @@ class InjectionSchedule:
         self.waiting = [it for it in planned if it.waits]
         # An end that coincides with a later fault's own time stays there, or they would swap
         own_times = {it.at for it in planned if it.has_own_time and not it.follows}
-        pinned = {it.fault for it in planned if it.follows and it.at in own_times}
-        self.with_followers = {it.fault for it in planned if it.follows} - pinned
+        pinned = {it.part for it in planned if it.follows and it.at in own_times}
+        self.with_followers = {it.part for it in planned if it.follows} - pinned
         self.set_times((began + int(it.at * 1e9), it) for it in planned if not it.waits)
 
     def set_times(self, timed: Iterable[tuple[int, Injection]]) -> None:
@@ -42,18 +42,17 @@ class InjectionSchedule:
         """Return whether the first in the queue only waits for agreement on a leader."""
         if not self.waiting:
             return False
-        fault = self.waiting[0].fault
+        part = self.waiting[0].part
         # Until then, its own fault has to end, and nothing else may take the leader away
         earlier = (it for _, it in self.timed if not it.has_own_time)
-        return not any(it.fault == fault or it.targets_leader for it in earlier)
+        return not any(it.part == part or it.targets_leader for it in earlier)
 
     def schedule_next(self, now: int) -> None:
         """Schedule the first in the queue, and the rest of its fault, now that all nodes agree."""
         first = self.waiting.pop(0)
         self.set_time(first, now)
-        # The same fault may be planned twice; then only one of each two alike belongs to this one
-        rest = [it for it in self.waiting if it.fault == first.fault and not it.targets_leader]
-        for other in dict.fromkeys(rest):
+        rest = [it for it in self.waiting if it.part == first.part and not it.targets_leader]
+        for other in rest:
             self.waiting.remove(other)
             self.set_time(other, now)
 
@@ -66,13 +65,13 @@ class InjectionSchedule:
             together.append(injection)
         return together
 
-    def postpone(self, late: Mapping[str, int]) -> None:
-        """Delay what follows in each fault that was injected `late` by so many ns."""
-        if not any(delay for fault, delay in late.items() if fault in self.with_followers):
+    def postpone(self, late: Mapping[int, int]) -> None:
+        """Delay what follows in each part of the plan that was injected `late` by so many ns."""
+        if not any(delay for part, delay in late.items() if part in self.with_followers):
             return
         timed = []
         for time, injection in self.timed:
-            if injection.follows and injection.fault in self.with_followers:
-                time += late.get(injection.fault, 0)
+            if injection.follows and injection.part in self.with_followers:
+                time += late.get(injection.part, 0)
             timed.append((time, injection))
         self.set_times(timed)

@@ -205,7 +205,7 @@ class GroupControl:
     def cut(self, partition: str, leader: Position, links: Links = ()) -> None:
         if partition == WITH_SERVER:
             down = self.service.group.isolate_from_peers(self.group.split(leader))
-            self.splits += (FaultyLinks(partition, Cut(Nobody(), partition), leader, down),)
+            self.splits += (FaultyLinks(0, Cut(Nobody(), partition), leader, down),)
         else:
             self.group.cut(leader, partition, links)
 

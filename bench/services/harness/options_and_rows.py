@@ -185,7 +185,9 @@ def make_request(scenario: Scenario) -> TrialRequest:
             if not (one.on_service and isinstance(one.action, Recover)):
                 injections.append(one)
             if one.on_service and isinstance(one.action, Crash):
-                wait = Injection(one.fault, Rest(Nobody()), one.at + failover, planned=False)
+                wait = Injection(
+                    one.fault, Rest(Nobody()), one.at + failover, planned=False, part=one.part
+                )
                 injections.append(wait)
         injections.sort(key=lambda one: one.at)
         plan = msgspec.structs.replace(plan, injections=tuple(injections))

@@ -10,7 +10,7 @@ from bench.trial.network.link_sets import Links, targets_of
 class FaultyLinks(msgspec.Struct, frozen=True):
     """The links that one fault has cut or degraded."""
 
-    fault: str
+    part: int  # as in `Injection`
     action: Cut | Degrade
     position: Position  # of its target; a recipe's replica has a backend, and no links
     links: Links

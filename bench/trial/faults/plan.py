@@ -229,6 +229,8 @@ class Injection(msgspec.Struct, frozen=True):
     planned: bool = True  # whether it counts as a fault; not if it only ends another
     on_service: bool = False  # whether it hits a recipe's backend, not its replicas
     has_own_time: bool = False  # whether `at=` places it, so that it ignores all other faults
+    # The position of its fault among those of the trial. Two of them may have the same text
+    part: int = 0
 
     @property
     def targets_leader(self) -> bool:
@@ -307,9 +309,9 @@ class Plan(msgspec.Struct, frozen=True, dict=True):
     @property
     def length(self) -> float:
         """Return the seconds that the faults take at most, without the elections between them."""
-        ends = {it.fault: it.at for it in self.injections if it.waits}
+        ends = {it.part: it.at for it in self.injections if it.waits}
         timed = max((it.at for it in self.injections if not it.waits), default=0.0)
-        return timed + sum(ends[turn.fault] - turn.at for turn in self.turns)
+        return timed + sum(ends[turn.part] - turn.at for turn in self.turns)
 
     @cached_property
     def spikes(self) -> list[str]:

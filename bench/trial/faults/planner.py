@@ -47,14 +47,14 @@ def make_plan(  # noqa: PLR0913
     link_faults = LinkFaults()
     drift = 0.0
     rates: list[str] = []
-    for one in faults:
+    for part, one in enumerate(faults):
         injections: list[Injection] = []
         given = one.with_defaults.values
         context = FaultContext(one.name, str(one), given, ids, live, moment, rng)
         for effect in one.form.effects(context):
             match effect:
                 case Injection():
-                    injections.append(effect)
+                    injections.append(msgspec.structs.replace(effect, part=part))
                 case CrashPoint():
                     crash_point = effect
                 case {"drift": drift}:

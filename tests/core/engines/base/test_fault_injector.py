@@ -1,6 +1,7 @@
 """The director: which nodes act on a crash, on every engine."""
 
 import pytest
+from msgspec.structs import replace
 
 from algorithms.model import Model, Node
 from bench.engines.processes.launcher_client import LauncherClient
@@ -46,6 +47,39 @@ def test_each_fault_of_a_trial_takes_another_leader_away(engine: LauncherClient,
         assert len({fired.time for fired in struck}) == times
         if "crash" in fault:
             assert len({fired.position for fired in struck}) == times
+
+
+@pytest.mark.parametrize("before", ["", "crash:leader,for=3s+"])
+@pytest.mark.parametrize(
+    "fault",
+    [
+        "crash:leader,for={}",
+        "crash:leader/f1,for={}",
+        "crash:f1,at=1s,for={}",
+        "crash-recover:after={}",
+        "pause:leader,for={}",
+        "partition:leader-alone,for={}",
+        "cut:leader-f1,for={},flap=300ms",
+        "loss:0.9,on=leader,for={}",
+    ],
+)
+def test_a_fault_that_is_written_twice_acts_alike_however_it_is_spelled(before: str, fault: str) -> None:
+    rows = []
+    for second in ("2s", "2000ms"):
+        text = f"{before}{fault.format('2s')}+{fault.format(second)}"
+        row = trial(Simulate(), scene("raft", text, n=7))
+        rows.append(replace(row, fault="", fault_log=row.fault_log.replace("2000ms", "2s")))
+    assert rows[0] == rows[1]
+    assert rows[0].faults_fired >= 2
+
+
+def test_each_of_two_equal_crashes_restarts_its_own_victim() -> None:
+    execution = Simulate().run(scene("raft", "crash:leader,for=2s+crash:leader,for=2s", n=5))
+    assert [fired.what for fired in execution.fired] == ["crash", "crash", "recover", "recover"]
+    first, second, *recoveries = execution.fired
+    for crash, recovery in zip((first, second), recoveries, strict=True):
+        assert recovery.position == crash.position
+        assert recovery.time - crash.time == pytest.approx(2e9, abs=1)
 
 
 def test_what_ends_a_fault_comes_as_long_after_it_as_planned() -> None:

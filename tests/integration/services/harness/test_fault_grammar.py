@@ -95,7 +95,7 @@ def make_group(n: int) -> Mock:
 
 
 def cut_of(kind: str) -> tuple[FaultyLinks]:
-    return (FaultyLinks(kind, Cut(Leader(), kind), 0, ()),)
+    return (FaultyLinks(0, Cut(Leader(), kind), 0, ()),)
 
 
 def test_a_leader_that_never_resumes_is_down_until_it_restarts() -> None:
