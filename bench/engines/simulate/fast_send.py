@@ -41,6 +41,7 @@ class SendContext:
     __slots__ = {
         "arrivals": "copied from the state",
         "bound": "copied from the state",
+        "constant_hop": "copied from the state",
         "delay": "copied from the state",
         "drawn": "copied from the state",
         "max_hop": "the longest time (ns) that a message took",
@@ -50,8 +51,10 @@ class SendContext:
         "now": "the time of the event that is handled",
         "orders": "numbers the messages",
         "queue": "the pending events",
+        "source_ranks": "copied from the state",
         "state": "of the simulation",
         "tally": "that of `msg`",
+        "target_ranks": "copied from the state",
         "uniform": "the random numbers of the network",
     }
     queue: CalendarQueue
@@ -64,6 +67,9 @@ class SendContext:
         self.drawn = state.drawn
         self.n = state.scenario.n
         self.nodes = state.nodes
+        self.constant_hop = state.constant_hop
+        self.source_ranks = state.source_ranks
+        self.target_ranks = state.target_ranks
         self.uniform = state.network.random
         self.orders = count()
         self.now = 0
@@ -73,7 +79,7 @@ class SendContext:
 
 
 # Every message passes through this function, so all helpers are inlined
-def send(self: Any, port: Port, msg: Message) -> None:
+def send(self: Any, port: Port, msg: Message) -> None:  # noqa: C901, PLR0912, PLR0915
     """Queue a message immediately, in place of `Node.send`."""
     try:
         context = self._post
@@ -89,27 +95,36 @@ def send(self: Any, port: Port, msg: Message) -> None:
         if kind is context.drawn:
             context.state.note_draw(self._position, msg)
 
-    uniform = context.uniform
-    hop = floor(uniform() * context.bound) + 1 if context.bound else context.delay()
-    time = context.now + hop
-
-    # Links are FIFO
-    peer = self._after
-    if peer is not None:
-        if port != NEXT:
-            raise KeyError(port)
-        back = PREVIOUS
-        last = peer._arrival
-        if last is not None and time < last:
-            time = last
-        peer._arrival = time
-    else:
+    peer = successor = self._after
+    if successor is None:
         there, back = self.links[port]
         peer = context.nodes[there]
-        link = self._position * context.n + there
-        if time < context.arrivals[link]:
-            time = context.arrivals[link]
-        context.arrivals[link] = time
+    elif port == NEXT:
+        there = successor._position
+        back = PREVIOUS
+    else:
+        raise KeyError(port)
+
+    order = next(context.orders)
+    hop = context.constant_hop
+    if hop:  # no message can overtake another
+        time = context.now + hop
+        order |= context.source_ranks[self._position] ^ context.target_ranks[there]
+    else:
+        uniform = context.uniform
+        hop = floor(uniform() * context.bound) + 1 if context.bound else context.delay()
+        time = context.now + hop
+        # Links are FIFO
+        if successor is None:
+            link = self._position * context.n + there
+            if time < context.arrivals[link]:
+                time = context.arrivals[link]
+            context.arrivals[link] = time
+        else:
+            last = peer._arrival
+            if last is not None and time < last:
+                time = last
+            peer._arrival = time
 
     # A message that is held behind another takes no longer than that one, so only its own hop can
     # raise the maximum
@@ -120,7 +135,7 @@ def send(self: Any, port: Port, msg: Message) -> None:
     self._sent += 1
 
     # `CalendarQueue.add`, inlined
-    event = (time, next(context.orders), peer, back, self._depth, msg, tally)
+    event = (time, order, peer, back, self._depth, msg, tally)
     queue = context.queue
     if time < queue.edge:
         put = queue.put

@@ -34,8 +34,11 @@ ON_NEWS = -6  # a heartbeat of a leader has arrived
 ON_TICK = -7  # a detector is due; invisible to the algorithm
 ON_CORE = -8  # a node that has a core continues; only for `CpuScheduler`
 
-# Added to the order of timers: a message that arrives at the same time is handled first
-AFTER_MESSAGES = 1 << 60
+# An event's order decides among the events of one instant. These are its bits, from low to high
+SEQUENCE_BITS = 36  # count the scheduled events, and so keep each link FIFO
+RANK_BITS = 24  # the rank of its link, if the seed orders the events
+AFTER_MESSAGES = 1 << (RANK_BITS + SEQUENCE_BITS)  # a timer, which may wait for such a message
+SEQUENCE = (1 << SEQUENCE_BITS) - 1
 
 MAX_OTHER_EVENTS = 2 * MAX_BURST  # in the queue, that are not the algorithm's
 RUNAWAY_CHECK_INTERVAL = 100_000  # events; grows with the number of nodes
@@ -68,6 +71,12 @@ def count_own_messages(events: Iterable[QueuedEvent]) -> int:
     """Count the messages of the algorithm among some events."""
     kinds = (type(event[MESSAGE]) for event in events if event[SOURCE] >= 0)
     return sum(kind not in (Heartbeat, Suspicion) for kind in kinds)
+
+
+def draw_ranks(rng: random.Random, n: int, bits: int) -> list[int]:
+    """Draw so many of the `RANK_BITS` for each node."""
+    draw = rng.getrandbits
+    return [draw(bits) << SEQUENCE_BITS for _ in range(n)]
 
 
 class Tallies(dict[tuple[type[Message], int], Tally]):
@@ -120,7 +129,14 @@ class SimulationState:
 
         self.heap: list[Any] = []  # pending events, by time and then by order
         self.now = 0
-        self.order = 0  # of the event that was scheduled last
+        self.order = 0  # the `SEQUENCE` of the event that was scheduled last
+        # No two real links are exactly as fast. So where constant delays make events simultaneous,
+        # the seed ranks the links: by `source_ranks[source] ^ target_ranks[target]`. The target
+        # decides the high bits, so a node handles its events in a row, which the CPU cache likes
+        ranked = scenario.n if scenario.has_constant_delays else 0
+        self.source_ranks = draw_ranks(self.network, ranked, RANK_BITS // 2)
+        self.target_ranks = draw_ranks(self.network, ranked, RANK_BITS)
+        self.constant_hop = self.delay() if ranked else 0  # ns, without a matrix or a fault
         self.timers: dict[tuple[Position, str], int] = {}  # the order of each that is armed
         # By position, and only under drift, which the fault model's loop applies
         self.clocks = list(map(scenario.start_clock, range(scenario.n))) if self.plan.drift else []
@@ -223,10 +239,14 @@ class SimulationState:
         detail: Any = None,
         time: int | None = None,
     ) -> None:
-        """Schedule an event other than a message: at `time` (ns), or now before any delivery."""
-        self.order += 1
+        """Schedule an event other than a message: at `time` (ns), or now."""
+        self.order = order = self.order + 1
+        if self.constant_hop and what == ON_TICK:
+            order |= AFTER_MESSAGES
+        elif self.constant_hop and what != ON_START:  # a node's own events are a link to itself
+            order |= self.source_ranks[position] ^ self.target_ranks[position]
         due = self.now if time is None else time
-        heappush(self.heap, (due, self.order, position, what, detail, None, 0, None, None, due))
+        heappush(self.heap, (due, order, position, what, detail, None, 0, None, None, due))
 
     def note_draw(self, position: Position, msg: Any) -> None:
         """Record the random number that a message carries, if any."""

@@ -141,7 +141,6 @@ def make_link_sampler(
 _measurements: dict[str, Measurement] = {}
 
 
-@lru_cache(maxsize=1024)
 @lru_cache(maxsize=4096)
 def is_model(text: str) -> bool:
     """Return whether a latency is written as a model, and not as the name of a measurement."""
@@ -327,6 +326,12 @@ def compute_shortest_delay(text: str) -> float:
         case ["uniform", low, _]:
             return seconds(low)
     return seconds(text)
+
+
+@lru_cache(maxsize=1024)
+def is_random_model(text: str) -> bool:
+    """Return whether a latency is a model whose hops differ. It reads no file."""
+    return is_model(text) and compute_shortest_delay(text) != compute_mean_delay(text, 1.0)
 
 
 def default_latency_bound(text: str, delta: float) -> float:

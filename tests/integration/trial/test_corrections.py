@@ -14,6 +14,7 @@ from tests.helpers.written_runs import trials
 # Each correction is tested with the first of these that it applies to
 EXAMPLES = [
     *trials(fault="pause:leader,for=1s"),
+    *trials(engine="simulate", link_delay="20ms"),
 ]
 PLANTED = Correction("pauses are planted", lambda it: it.spec.pauses)
 
