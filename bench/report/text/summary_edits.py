@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from bench._support.escaping import unescape_csv
+from bench._support.plural import pluralize
 from bench._support.shared_paths import share_text
 from bench._support.text_files import decode_text
 from bench.runs.storage.csv_values import EMPTY_WORDS, InvalidCellError, parse_float
@@ -57,20 +58,33 @@ def _read_text(cell: str) -> str:
 
 
 def describe_edit(found: Sheet, written: Sequence[Sheet]) -> str | None:
-    """Name what a table has and none of those that reports wrote, or return None."""
-    own = {name for sheet in written for name in sheet.columns}
+    """Name how a table differs from the first that reports wrote; None if it is one of them."""
+    if not found.columns:
+        return None
+    differences = [_describe_difference(found, sheet) for sheet in written if sheet.columns]
+    return differences[0] if all(differences) else None
+
+
+def _describe_difference(found: Sheet, written: Sheet) -> str | None:
+    """Name a difference other than the order of rows and columns, or return None."""
     # A second column with one of our names is the user's, too
-    if added := Counter(found.columns) - Counter(own):
+    if added := Counter(found.columns) - Counter(written.columns):
         names = ", ".join(repr(name) if name else "one without a name" for name in added)
         return f"columns that no report writes ({names})"
-    known = defaultdict[tuple[str, str], list[Row]](list)
-    for sheet in written:
-        for row in sheet.rows:
-            known[_name_row(row)].append(row)
+    if deleted := len(written.columns) - len(found.columns):
+        return f"{pluralize(deleted, 'column')} deleted"
+    unmatched = defaultdict[tuple[str, str], list[Row]](list)
+    for row in written.rows:
+        unmatched[_name_row(row)].append(row)
     for row in found.rows:
-        if not any(_is_same_row(row, other) for other in known[_name_row(row)]):
+        candidates = unmatched[_name_row(row)]
+        same = next((other for other in candidates if _is_same_row(row, other)), None)
+        if same is None:
             name = ", ".join(row.get(column, "") for column in ("pattern", "algorithm", "n"))
             return f"a row that was added or edited ({name!r})"
+        candidates.remove(same)
+    if deleted := len(written.rows) - len(found.rows):
+        return f"{pluralize(deleted, 'row')} deleted"
     return None
 
 
@@ -79,7 +93,7 @@ def _name_row(row: Row) -> tuple[str, str]:
 
 
 def _is_same_row(saved: Row, written: Row) -> bool:
-    return all(_is_same_cell(cell, written.get(name, "")) for name, cell in saved.items())
+    return all(_is_same_cell(saved.get(name, ""), cell) for name, cell in written.items())
 
 
 def _is_same_cell(saved: str, written: str) -> bool:

@@ -108,6 +108,33 @@ def test_an_added_or_edited_row_is_kept_in_a_copy(results, path, edit):
     assert read_copies(path) == {"summary.csv.1": edited}
 
 
+TWO_ROWS = "pattern,algorithm,n,trials\na,Bully,8,99\na,Bully,9,99\n"
+
+
+@pytest.mark.parametrize(
+    ("edited", "what"),
+    [
+        ("pattern,algorithm,n,trials\na,Bully,9,99\n", "1 row deleted"),
+        ("pattern,algorithm,n,trials\n", "2 rows deleted"),
+        ("pattern,algorithm,n\na,Bully,8\na,Bully,9\n", "1 column deleted"),
+        (TWO_ROWS.replace("Bully,9", "Bully,8"), "a row that was added or edited"),
+        (TWO_ROWS.replace("9,99", "9"), "a row that was added or edited"),
+    ],
+    ids=["a row", "all rows", "a column", "a row for another", "the last cell"],
+)
+def test_a_summary_from_which_something_was_deleted_is_kept_in_a_copy(results, path, edited, what):
+    path.with_name(ORIGINAL).write_text(TWO_ROWS)
+    path.write_text(edited)
+    with pytest.warns(ElectionBenchWarning, match=what):
+        write_summary(results)
+    assert read_copies(path) == {"summary.csv.1": edited.encode()}
+
+
+def test_to_sort_the_rows_is_no_edit():
+    head, first, second = TWO_ROWS.splitlines(keepends=True)
+    assert describe_edit(parse_sheet(head + second + first), [parse_sheet(TWO_ROWS)]) is None
+
+
 @pytest.mark.parametrize(
     ("written", "saved", "is_edit"),
     [
