@@ -22,6 +22,8 @@ MIN_PACE_SAMPLE_S = 0.5  # shorter batches say too little about an engine's spee
 DEFAULT_PROJECTION_SECONDS = 22.0  # unless an earlier run on this machine measured it
 # The start of processes, which no estimate has, can be most of a shorter run
 MIN_ANNOUNCED_S = 3.0
+# Trials finish in bursts, so the measured rate begins with so many seconds at the predicted one
+PRIOR_S = 1.0
 
 
 def format_duration(seconds: float) -> str:
@@ -66,7 +68,7 @@ def forecast(
         planned = Schedule(settings, {}).select(engine).without(done)
         missing, _ = planned.split_runnable()
         trials += len(missing)
-        seconds += Estimate(missing, read_pace(engine)).remaining_seconds(0)
+        seconds += Estimate(missing, read_pace(engine)).remaining_seconds()
     return describe_plan(trials, seconds, budget)
 
 
@@ -103,6 +105,9 @@ class Progress:
         self.began = time.monotonic()
         self.estimate = Estimate()
         self.finished = 0  # trials
+        # The time and `done_seconds` at the first finished trial, which also paid for the start
+        self.first: tuple[float, float] | None = None
+        self.slowdown = 1.0  # the ratio of actual to predicted time since then
         self.paces = dict[str, float]()  # the ratio of actual to expected time of each engine
         self.bar: Bar | None = None
         if sys.stderr.isatty():
@@ -138,7 +143,7 @@ class Progress:
             engine = missing[0].engine
             self.waiting[engine] = Estimate(missing, read_pace(engine))
         self.estimates = list(self.waiting.values())
-        seconds = self.seconds_after_batch()
+        seconds = self.remaining_seconds()
         if total and self.bar is None and seconds < MIN_ANNOUNCED_S and not self.budget:
             click.echo(pluralize(total, "trial"), err=True)
         elif total and self.bar is None:
@@ -146,9 +151,13 @@ class Progress:
         elif total and self.budget and self.bar is not None:
             self.bar.console.print(describe_plan(total, seconds, self.budget), highlight=False)
 
-    def seconds_after_batch(self) -> float:
-        """Predict the seconds of the engines that have not begun, and of what follows them."""
-        return sum(it.remaining_seconds(0) for it in self.waiting.values()) + self.tail
+    def done_seconds(self) -> float:
+        """Return the seconds that were predicted for the finished trials."""
+        return sum(it.pace * it.done for it in self.estimates)
+
+    def remaining_seconds(self) -> float:
+        """Return the seconds that were predicted for the other trials, and for what follows."""
+        return sum(it.remaining_seconds() for it in self.estimates) + self.tail
 
     def begin(self, missing: Schedule) -> None:
         """Start an engine's next batch of trials."""
@@ -174,13 +183,21 @@ class Progress:
         """Count a finished trial."""
         self.finished += 1
         self.estimate.finish(planned)
+        if self.estimate in self.estimates:  # the further turns of a time budget have no prediction
+            self.measure_slowdown()
         self.show(planned)
+
+    def measure_slowdown(self) -> None:
+        """Compare the time since the first finished trial with the prediction for that work."""
+        now = time.monotonic()
+        self.first = self.first or (now, self.done_seconds())
+        since, done_before = self.first
+        predicted = self.done_seconds() - done_before
+        self.slowdown = (now - since + PRIOR_S) / (predicted + PRIOR_S)
 
     def show(self, latest: Planned | None = None) -> None:
         """Show the trial that finished last, and the remaining time."""
-        now = time.monotonic()
-        remaining = self.estimate.remaining_seconds(now - self.began) + self.seconds_after_batch()
-        self.left.until = now + remaining
+        self.left.until = time.monotonic() + self.slowdown * self.remaining_seconds()
         if self.budget:
             self.left.until = max(self.left.until, self.budget.end)
         if self.bar is not None:
@@ -201,8 +218,8 @@ class Progress:
 
         A count would mislead, because some trials take a thousand times as long as others.
         """
-        done = sum(it.pace * it.done for it in self.estimates)
-        total = sum(it.pace * (it.done + it.left) for it in self.estimates) + self.tail
+        done = self.done_seconds()
+        total = done + self.remaining_seconds()
         finished = done / total if total else 1.0
         if self.budget is None:
             return finished

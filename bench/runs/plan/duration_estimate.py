@@ -25,7 +25,6 @@ from bench.trial.faults.spec import read_fault
 # Seconds for the simulations behind an estimate, and the fraction of a long run that they may take
 ESTIMATE_BUDGET = 1.0
 ESTIMATE_FRACTION = 0.02
-PRIOR_FRACTION = 0.6
 MAX_EXPONENT = 2  # of n, in the time of a trial that is extrapolated
 # To record, pass and store a trial's events takes as long as so many simulations of it [measured]
 LOG_COST = 5
@@ -75,7 +74,7 @@ def extrapolate(seconds_by_size: dict[int, float], n: int) -> float:
 
 
 class Estimate:
-    """The predicted duration of some trials, corrected as they finish.
+    """The predicted duration of some trials, and how much of it is done.
 
     The trials share an engine, and `pace` comes from an earlier run.
     """
@@ -166,9 +165,6 @@ class Estimate:
         self.done += expected
         self.left -= expected
 
-    def remaining_seconds(self, elapsed: float) -> float:
-        """Predict the seconds left, given that the finished trials took `elapsed`."""
-        # The first trials also pay for starting processes. So the earlier run's pace weighs as much
-        # as a part of this run, until that part is over
-        weight = max(1.0, PRIOR_FRACTION * (self.left + self.done) - self.done)
-        return self.left * (elapsed + weight * self.pace) / (self.done + weight)
+    def remaining_seconds(self) -> float:
+        """Predict the seconds left, at the pace of the earlier run."""
+        return self.pace * self.left

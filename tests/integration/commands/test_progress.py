@@ -39,18 +39,6 @@ def test_the_simulator_knows_how_long_trials_take() -> None:
     assert 20 * 0.225 < waiting * 5 < 20 * 0.8, "side by side"
 
 
-def test_what_is_left_is_corrected_by_what_trials_took() -> None:
-    planned = Schedule(make_settings({"algorithms": "bully", "nodes": "4", "trials": "100"}, ""), {})
-    estimate = Estimate(planned)
-    assert estimate.remaining_seconds(0) <= estimate.left
-    for one in planned[:150]:
-        estimate.finish(one)
-    assert estimate.remaining_seconds(3 * estimate.done + 2) == pytest.approx(3 * estimate.left)
-    for one in planned[150:]:
-        estimate.finish(one)
-    assert estimate.remaining_seconds(9) == pytest.approx(0, abs=1e-6)
-
-
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
     clock = SimpleNamespace(now=0, monotonic=lambda: clock.now)
@@ -59,10 +47,10 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
     return clock
 
 
-def begin(budget: TimeBudget | None = None, **options: str) -> tuple[Progress, Schedule]:
+def begin(budget: TimeBudget | None = None, tail: float = 0, **options: str) -> tuple[Progress, Schedule]:
     grid = {"algorithms": "bully", "nodes": "4", "faults": "none", "trials": "300"} | options
     planned = Schedule(make_settings(grid, ""), {})
-    progress = Progress("run", budget)
+    progress = Progress("run", budget, tail)
     progress.plan([planned])
     progress.begin(planned)
     progress.close()
@@ -79,6 +67,20 @@ def test_progress_is_the_finished_work_however_long_the_run_was_suspended(clock:
         assert str(progress).startswith(f"{count // 3}% done")
 
 
+@pytest.mark.parametrize("slowdown", [0.2, 1, 10])
+def test_the_time_left_follows_the_measured_rate(
+    clock: SimpleNamespace, monkeypatch: pytest.MonkeyPatch, slowdown: float
+) -> None:
+    """The rate holds for the report too, but the start of the processes is no part of it."""
+    monkeypatch.setattr("bench.engines.processes.engine.ProcessesEngine.estimate_seconds", lambda *_: 4.0)
+    progress, planned = begin(tail=60)
+    clock.now = 30
+    for one in planned[:15]:  # 5% of the trials
+        clock.now += 4 * slowdown
+        progress.finish(one)
+    assert progress.left.until - clock.now == pytest.approx((285 * 4 + 60) * slowdown, rel=0.08)
+
+
 def test_progress_ends_at_all_work_although_each_trial_draws_its_timeouts() -> None:
     network = {"topology": "geometric:0.5", "latency": "1ms", "detector": "heartbeat"}
     progress, planned = begin(None, nodes="6,12", trials="8", **network)
@@ -92,10 +94,14 @@ def test_progress_ends_at_all_work_although_each_trial_draws_its_timeouts() -> N
 
 
 def test_the_further_turns_of_a_time_budget_count_by_time(clock: SimpleNamespace) -> None:
-    progress, planned = begin(TimeBudget("100s", most=300))
+    progress, planned = begin(TimeBudget("100s", most=300), tail=1)
     clock.now = 40
     progress.begin(planned[5:10])
     assert str(progress) == "40% done, about 1 min 0 s left"
+    for one in planned[5:10]:
+        clock.now += 10
+        progress.finish(one)
+    assert str(progress) == "90% done, about 10 s left"
 
 
 def test_a_dry_run_says_what_the_run_says_and_writes_nothing(tmp_path: Path) -> None:
@@ -164,7 +170,7 @@ def test_a_forecast_follows_what_earlier_trials_took_on_this_machine(
         folder.mkdir(parents=True)
         manifest = {"machine": {"cpu": cpu}, "pace": {"systems": pace}}
         (folder / "manifest.json").write_text(json.dumps(manifest))
-        return Estimate(planned := Schedule(settings, {}), read_pace(planned[0].engine)).remaining_seconds(0)
+        return Estimate(planned := Schedule(settings, {}), read_pace(planned[0].engine)).remaining_seconds()
 
     usual = foresee("another", 7)
     assert foresee(cpu_name(), 3) == pytest.approx(3 * usual)
