@@ -5,13 +5,13 @@ import os
 import re
 import select
 import sys
-import time
 from contextlib import suppress
 from itertools import accumulate
 from typing import NoReturn
 
 from bench._support.host.children import await_child, start_child
 from bench._support.host.fork import is_fork_safe
+from bench._support.host.stopwatch import SAMPLE_EVERY, Stopwatch
 from bench._support.own_packages import SUITE_ROOT
 from bench._support.text_files import MAX_NESTING
 from bench.errors import ElectionBenchError
@@ -133,9 +133,9 @@ class Process:
             self.fail(f"wrote {quote(self.read())} after its answer to the event before")
         with suppress(BrokenPipeError):  # it has ended, and reading shows how
             sent = os.write(self.input, line)
-            deadline = time.monotonic() + ANSWERS_WITHIN
+            stopwatch = Stopwatch(self.reaper)
             while sent < len(line):
-                if not self.hears.poll(_ms_until(deadline)):
+                if not _is_ready(self.hears, stopwatch, ANSWERS_WITHIN):
                     self.fail(f"did not read its standard input for {ANSWERS_WITHIN:g} s")
                 sent += os.write(self.input, line[sent:])
         return self.read(ANSWERS_WITHIN)
@@ -146,9 +146,9 @@ class Process:
         Raise a ProgramError if there is none, more than one, or one beyond the limits.
         """
         answer = b""
-        deadline = time.monotonic() + timeout
+        stopwatch = Stopwatch(self.reaper)
         while not answer.endswith(b"\n"):
-            if not self.talks.poll(_ms_until(deadline)):
+            if not _is_ready(self.talks, stopwatch, timeout):
                 self.fail_silent(answer, timeout)
             part = os.read(self.output, 1 << 16)
             if not part:
@@ -206,6 +206,9 @@ class Process:
         return said.decode(errors="replace")
 
 
-def _ms_until(deadline: float) -> float:
-    """Return the timeout for `poll` that ends at a deadline (s) of the monotonic clock."""
-    return max(0.0, deadline - time.monotonic()) * 1000
+def _is_ready(pipe: "select.poll", stopwatch: Stopwatch, timeout: float) -> bool:
+    """Wait for a pipe, and return whether it is ready before the stopwatch shows `timeout` (s)."""
+    while stopwatch.read() < timeout:
+        if pipe.poll(1000 * SAMPLE_EVERY):
+            return True
+    return False

@@ -2,11 +2,12 @@
 
 No timer surrounds a handler, so messages cost nothing extra. Instead a process samples its own
 stack: once a second in a simulation, and in a node while its launcher sees no progress. A handler
-that is still running after `LOOKS` consecutive samples gets an exception. Counting samples instead
-of time means that a paused or starved process does not blame its handler.
+that is still running after `LOOKS` consecutive samples gets an exception. A sample counts only
+once the handler has had its second, so a paused or starved process does not blame its handler.
 """
 
 import atexit
+import os
 import signal
 import sys
 import time
@@ -17,6 +18,7 @@ from typing import Any
 
 from algorithms.model import Node
 from bench._support.host.platforms import IS_WINDOWS
+from bench._support.host.stopwatch import Stopwatch
 from bench.errors import HandlerTimeoutError
 
 LOOKS = 5  # after the first one, until a handler times out
@@ -33,6 +35,7 @@ class Watchdog:
     def __init__(self) -> None:
         self.call: FrameType | None = None  # the call of a handler that was under way
         self.looks = 0  # how often it was seen after that
+        self.stopwatch = Stopwatch(os.getpid())  # of that call
 
     def look(self, frame: FrameType | None) -> bool:
         """Look at the stack that begins with `frame`. Returns whether this suite is at work there.
@@ -53,11 +56,12 @@ class Watchdog:
             elif module != "copy" and is_method_of_node(frame):
                 call = frame  # the outermost one is the engine's call
             frame = frame.f_back
-        if call is not None and call is self.call:
-            self.looks += 1
-        else:
+        if call is None or call is not self.call:
+            self.call = call
             self.looks = 0
-        self.call = call
+            self.stopwatch = Stopwatch(os.getpid())
+        elif round(self.stopwatch.read() / LOOK_EVERY) > self.looks:
+            self.looks += 1
         if self.looks >= LOOKS:
             raise HandlerTimeoutError
         return busy

@@ -7,7 +7,6 @@ comes through a pipe, so a file's output cannot be mistaken for it.
 import ast
 import os
 import signal
-import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
@@ -21,6 +20,7 @@ from bench._support.host.fork import die_with_parent
 from bench._support.host.fresh_interpreter import SpawnedProcess, discard_output
 from bench._support.host.info import count_cores
 from bench._support.host.platforms import IS_WINDOWS
+from bench._support.host.stopwatch import SAMPLE_EVERY, Stopwatch
 from bench._support.progress_clock import count_progress
 from bench._support.text_files import read_text
 from bench._support.verdict import Decision
@@ -105,9 +105,11 @@ def grade_algorithm(algorithm: str, engine: str, find_failure: FailureFinder) ->
     """Check an algorithm in a child process, and return its first failure, or None."""
     process = SpawnedProcess(run_checks_in_child, os.getpid(), algorithm, engine, find_failure)
     last = None  # the check that has begun
-    end = time.monotonic() + GRADING_TIMEOUT
+    stopwatch = Stopwatch(process.pid)
     try:
-        while process.pipe.poll(max(0, end - time.monotonic())):
+        while stopwatch.read() < GRADING_TIMEOUT:
+            if not process.pipe.poll(SAMPLE_EVERY):
+                continue
             message = process.pipe.recv()
             if isinstance(message, Assessment):
                 return message.failure and strip_file_name(message.failure, algorithm)

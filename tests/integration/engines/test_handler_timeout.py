@@ -20,6 +20,7 @@ from bench.verify.explorer.model.states import Scope
 from bench.verify.explorer.search import explore
 from tests.faulty_algorithms.verdicts import Roll
 from tests.helpers.nodes import Hangs
+from tests.helpers.starving import starve
 
 NAME = "tests.helpers.nodes:Hangs"
 SCENARIO = Scenario(algorithm=NAME, ids=(1, 2, 3), seed=1, delta=0.05, horizon=20)
@@ -80,6 +81,22 @@ def test_only_handlers_time_out(monkeypatch: pytest.MonkeyPatch) -> None:
     """A search copies nodes, and that may take longer than a handler may."""
     hurry(monkeypatch)
     search(msgspec.structs.replace(SCENARIO, algorithm=f"{__name__}:Heavy"))
+
+
+class Dawdles(Roll):
+    """One of its handlers takes far longer than `hurry` allows."""
+
+    def on_start(self) -> None:
+        if self.id == 1:
+            time.sleep(1)
+        super().on_start()
+
+
+@pytest.mark.parametrize("run", [Simulate().run, search, run_in_thread])
+def test_the_wait_for_a_core_does_not_count(run: object, monkeypatch: pytest.MonkeyPatch) -> None:
+    hurry(monkeypatch)
+    starve(monkeypatch)
+    run(msgspec.structs.replace(SCENARIO, algorithm=f"{__name__}:Dawdles", ids=(1, 2)))
 
 
 def test_real_processes_name_it_too(engine: LauncherClient) -> None:

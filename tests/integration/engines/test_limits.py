@@ -1,6 +1,8 @@
 """Correct code gets room, and beyond a limit the suite blames itself."""
 
 import math
+import os
+import time
 from types import SimpleNamespace
 
 import pytest
@@ -16,6 +18,7 @@ from bench.oracle.theorem_check import arrangement_of, judge_trial
 from bench.report.data.load import load_results
 from bench.verify.conformance.invariants import run_and_check
 from tests.helpers.commands import bench
+from tests.helpers.starving import starve
 from tests.helpers.virtual_trials import STEP_NS, describe, plan, run_real
 
 SAVING, WIDE, HIGH_TERM, REARMING, DRAWING, CHATTY, TICKING, HUNDRED, TOO_MANY = (
@@ -165,15 +168,23 @@ def test_a_log_that_misses_the_election_blames_no_algorithm(launcher):
 
 def test_a_node_that_works_off_its_inbox_is_not_given_up(monkeypatch):
     now = [0.0]
-    monkeypatch.setattr("bench.engines.processes.control.nodes.time", SimpleNamespace(monotonic=lambda: now[0]))
+    monkeypatch.setattr("bench._support.host.stopwatch.time", SimpleNamespace(monotonic=lambda: now[0]))
     memory = shm.SharedMemory(1, 0)
-    deadline = ProgressDeadline(memory, timeout=10)
+    deadline = ProgressDeadline(memory, {}, timeout=1.5)
     for _ in range(5):
-        now[0] += 9
+        now[0] += 1
         memory.words_of(0)[shm.RECEIVED] += 1
         assert not deadline.has_passed(0)
-    now[0] += 11
+    now[0] += 2
     assert deadline.has_passed(0)
+
+
+def test_a_node_that_waits_for_a_core_is_not_given_up(monkeypatch):
+    starve(monkeypatch)
+    deadline = ProgressDeadline(shm.SharedMemory(1, 0), {0: os.getpid()}, timeout=0.05)
+    for _ in range(20):
+        assert not deadline.has_passed(0)
+        time.sleep(0.01)
 
 
 def test_real_nodes_may_flood_for_n_rounds():

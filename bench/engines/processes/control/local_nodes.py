@@ -360,7 +360,7 @@ class LocalNodes(Nodes):
 
     def write(self, position: Position, frame: bytes) -> None:
         """Write a frame to an inbox, which may be full for a while."""
-        deadline = ProgressDeadline(self.memory, ACK_TIMEOUT)
+        deadline = ProgressDeadline(self.memory, self.pids, ACK_TIMEOUT)
         self.stalls.tick()
         while True:
             try:
@@ -374,7 +374,7 @@ class LocalNodes(Nodes):
     def wait(self, of: Collection[Position], timeout: float = ACK_TIMEOUT) -> None:
         self.stalls.tick()
         triggered = time.monotonic()
-        deadline = ProgressDeadline(self.memory, timeout + 0.01 * self.n)
+        deadline = ProgressDeadline(self.memory, self.pids, timeout + 0.01 * self.n)
         pause = 2e-5
         waiting = self.unacknowledged(of)
         while waiting:

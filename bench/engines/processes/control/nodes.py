@@ -2,10 +2,11 @@
 
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 
 from algorithms.model import Position
 from bench._support.host.stalls import MAX_STALL, StallMeter, describe_stall
+from bench._support.host.stopwatch import Stopwatch
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
 from bench.engines.processes.ipc.shared_memory import SharedMemory
@@ -29,23 +30,24 @@ class SuspendedError(ExternalKillError):
 
 
 class ProgressDeadline:
-    """Passes once a node has handled no message for `timeout` seconds.
+    """Passes once a node has handled no message for `timeout` seconds of its own.
 
     A command waits behind the messages in an inbox, and a slow node may need long for those.
     """
 
-    def __init__(self, memory: SharedMemory, timeout: float) -> None:
+    def __init__(self, memory: SharedMemory, pids: Mapping[Position, int], timeout: float) -> None:
         self.memory = memory
+        self.pids = pids
         self.timeout = timeout
         self.progress: tuple[Position, int] | None = None
-        self.since = 0.0
+        self.stopwatch: Stopwatch | None = None  # since that progress
 
     def has_passed(self, position: Position) -> bool:
         progress = (position, self.memory.column(shm.RECEIVED)[position])
-        if progress != self.progress:
+        if self.stopwatch is None or progress != self.progress:
             self.progress = progress
-            self.since = time.monotonic()
-        return time.monotonic() > self.since + self.timeout
+            self.stopwatch = Stopwatch(self.pids.get(position, 0))  # a dead node has no waits
+        return self.stopwatch.read() > self.timeout
 
 
 class Nodes(ABC):

@@ -18,10 +18,10 @@ from multiprocessing.connection import Connection
 from algorithms.model import Position
 from bench._support.host.sleep_sampler import SAMPLE_EVERY_NS, SleepSampler
 from bench._support.host.stalls import describe_stall
+from bench._support.host.stopwatch import Stopwatch
 from bench._support.host.work_meter import FixedCostMeter, WorkMeter, can_measure_blocking
 from bench.engines.processes.control.local_nodes import LocalNodes
 from bench.engines.processes.control.nodes import ACK_TIMEOUT, SuspendedError, TrialAbortedError
-from bench.engines.processes.control.turn_timer import TurnTimer
 from bench.engines.processes.control.window_length import choose_window
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc import shared_memory as shm
@@ -38,7 +38,6 @@ from bench.trial.scenario import Scenario
 REACTION_NS = 100_000
 MAX_RUNNING = 8  # nodes that have their turn at once
 CHECK_EVERY = 0.02  # real seconds without a report, after which a node may have died
-TIME_TURNS_EVERY = LOOK_EVERY / 4  # real seconds without a report
 
 
 class VirtualNodes(LocalNodes):
@@ -254,22 +253,19 @@ class VirtualNodes(LocalNodes):
 
     def await_reports(self, running: set[Position]) -> list[Report]:
         """Wait in real time until a node reports or dies, and stop a handler that hangs."""
-        timers: dict[Position, TurnTimer] = {}
+        stopwatches: dict[Position, Stopwatch] = {}
         while True:
-            # Checks are counted, and not seconds, which would include a suspension
-            for _ in range(round(TIME_TURNS_EVERY / CHECK_EVERY)):
-                reports = self.read_reports(running)
-                self.stalls.tick()
-                if reports:
-                    return reports
-                self.check_alive(running)
-                if running.intersection(self.self_crashed):
-                    return []
-            if not timers:  # most turns have ended by now, and never pay for one
-                timers = {position: TurnTimer(self.pids[position]) for position in running}
-                continue
-            for position, timer in timers.items():
-                self.watch_turn(position, timer, len(running))
+            reports = self.read_reports(running)
+            self.stalls.tick()
+            if reports:
+                return reports
+            self.check_alive(running)
+            if running.intersection(self.self_crashed):
+                return []
+            if not stopwatches:  # most turns have ended by now, and never pay for one
+                stopwatches = {position: Stopwatch(self.pids[position]) for position in running}
+            for position, stopwatch in stopwatches.items():
+                self.watch_turn(position, stopwatch, len(running))
 
     def read_reports(self, running: set[Position]) -> list[Report]:
         """Wait up to `CHECK_EVERY` for reports, and tell each node meanwhile how long it sleeps."""
@@ -284,11 +280,10 @@ class VirtualNodes(LocalNodes):
                 return reports
         return []
 
-    def watch_turn(self, position: Position, timer: TurnTimer, running: int) -> None:
+    def watch_turn(self, position: Position, stopwatch: Stopwatch, running: int) -> None:
         """Trigger the watchdog of a node after each `LOOK_EVERY` of its own time."""
-        looks = timer.seconds // LOOK_EVERY
-        timer.advance(TIME_TURNS_EVERY, running)
-        if timer.seconds > self.turn_timeout:
+        looks = stopwatch.seconds // LOOK_EVERY
+        if stopwatch.read(sharing=running) > self.turn_timeout:
             raise TrialAbortedError(f"node {position} does not answer")
-        if timer.seconds // LOOK_EVERY > looks:
+        if stopwatch.seconds // LOOK_EVERY > looks:
             self.trigger_watchdog([position])

@@ -24,6 +24,7 @@ from tests.helpers.commands import run_command
 from tests.helpers.external_programs import make_program
 from tests.helpers.needs import need_linux
 from tests.helpers.nightly import parametrize
+from tests.helpers.starving import starve
 from tests.helpers.waiting import wait_until
 
 
@@ -103,6 +104,17 @@ def test_a_misbehaving_program_is_named_and_ended(
     assert error.endswith(f"; its standard error ends with: the last words | of {way}")
     assert "\n" not in error
     await_no_processes(tmp_path)
+
+
+def test_a_program_may_wait_for_a_core(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    starve(monkeypatch)
+    monkeypatch.setattr(process, "ANSWERS_WITHIN", 0.1)
+    path = tmp_path / "slow"
+    path.write_text('#!/bin/sh\nread line; sleep 1; echo "$line"; read line\n')
+    path.chmod(0o755)
+    program = process.Process(str(path))
+    assert program.ask(b"late\n") == b"late\n"
+    program.end()
 
 
 @pytest.mark.parametrize("way", ["ends", "deaf", "long"])
