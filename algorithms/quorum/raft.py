@@ -297,6 +297,8 @@ class Raft(PayloadReplica):
         if "window" not in self.armed:
             self.before = self.heard
             self.heard = set()
+            # Deviation: half a timeout, like the leader lease of hashicorp/raft. etcd's window is a
+            # whole timeout, with which an isolated leader often outlasts its successor's election
             window = self.quorum_window or self.timeout / 2
             if self.check_quorum and interval < window:
                 self.set_timer("window", window)

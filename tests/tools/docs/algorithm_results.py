@@ -10,6 +10,8 @@ from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
 
+import pandas as pd
+
 from bench import api
 from bench._support.escaping import escape_markdown
 from bench.report.data.conditions import Stage
@@ -38,9 +40,10 @@ PARTITION = "partition:leader-alone"
 RAFT_SETTINGS = {
     "without PreVote": "raft.pre_vote=off",
     "with PreVote, as in `make bench`": "raft.pre_vote=on",
-    "with PreVote and etcd's quorum window": "raft.quorum_window=5",
 }
 RAFT_TRIALS = 50
+WINDOWS = {"half a timeout (the default)": "timeout/2", "a whole timeout (etcd)": "timeout"}
+WINDOW_TRIALS = 100
 
 
 @cache
@@ -124,7 +127,7 @@ def format_patterns() -> str:
 
 
 def format_prevote() -> str:
-    """Simulate Raft with and without PreVote, and with a longer quorum window."""
+    """Simulate Raft with and without PreVote."""
     faults = f"leader-crash,{PARTITION},for=1s,partition:majority,for=1s"
     options = {"algorithms": "raft", "nodes": sheet().n, "faults": faults, "trials": RAFT_TRIALS, "engine": "simulate"}
     rows = []
@@ -136,6 +139,29 @@ def format_prevote() -> str:
         rows.append([title, *("; ".join([cell.format(has_interval=True), *cell.remarks]) for cell in cells)])
     head = f"Downtime in ms, {sheet().n} nodes, {RAFT_TRIALS} trials"
     return format_table([head, *(section.title for section in sections)], rows)
+
+
+def format_windows() -> str:
+    """Simulate Raft with each quorum window: the stale leaders of a long one, and the lost leaders of a short one."""
+
+    def simulate(window: str, fault: str, latency: str) -> pd.DataFrame:
+        options = {"algorithms": "raft", "nodes": sheet().n, "trials": WINDOW_TRIALS, "engine": "simulate"}
+        with TemporaryDirectory() as folder:
+            param = f"raft.quorum_window={window}"
+            return api.run(param=param, faults=fault, latency=latency, out=Path(folder, "run"), **options).trials
+
+    rows = []
+    for title, window in WINDOWS.items():
+        cells = []
+        for latency in ("20ms", "1ms"):
+            overlaps = simulate(window, f"{PARTITION},for=1s", latency)["overlap_s"]
+            stale = overlaps[overlaps > 0]
+            cells.append(f"{len(stale)}, for {format_whole_ms(stale.median())} ms" if len(stale) else "0")
+        terms = simulate(window, "loss:0.3,for=5s", "20ms")["term"]
+        rows.append([title, *cells, str(sum(terms > 1))])
+    isolated = "leader isolated for 1 s, links of {}: stale leader"
+    head = [f"Trials of {WINDOW_TRIALS}, {sheet().n} nodes", isolated.format("20 ms"), isolated.format("1 ms")]
+    return format_table([*head, "30% loss for 5 s: another election"], rows)
 
 
 def format_headline() -> str:
@@ -185,6 +211,7 @@ PARTS: dict[str, Callable[..., str]] = {
     "headline": format_headline,
     "clocks": format_clocks,
     "prevote": format_prevote,
+    "windows": format_windows,
 }
 
 
