@@ -22,10 +22,10 @@ from bench.regress.exact_cases import WorstFound
 from bench.regress.idle_trials import IDLE_CASE, IdleCounts
 from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled.payload import PAYLOAD
-from bench.regress.sampled.samples import CountSample, Mean, count_messages, is_message_type
+from bench.regress.sampled.samples import CountSample, count_messages
 from bench.regress.worst_cases import WORST_FOUND
 from bench.trial.loader.infer_class_name import split_name
-from bench.trial.row import SCHEMA
+from bench.trial.row import NEW_RULES_SCHEMA, SCHEMA
 
 BASELINE = Path("results/baseline.json")  # unless the user names another
 
@@ -39,6 +39,11 @@ class Identity(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_f
     known_failures: tuple[str, ...] = ()  # `deadlock` or classes of exceptions, from `--because`
     known_in: dict[str, tuple[str, ...]] = {}  # the scopes of each; 0.9.0 stored none
     added_cases: Annotated[int, msgspec.Meta(ge=0)] = 0  # how many `ADDED_CASES` that version had
+
+    @property
+    def is_obsolete(self) -> bool:
+        """Return whether the entries are from before 0.5.0, whose sampled trials ran otherwise."""
+        return self.schema < NEW_RULES_SCHEMA
 
 
 # An exact message count, the means of a sampled case, a worst case, the idle case, the identity of
@@ -85,15 +90,14 @@ class Baseline(msgspec.Struct):
         return set(map(algorithm_label, cases))
 
     @property
-    def totals_only(self) -> set[str]:
-        """Return the algorithms that have only totals, as written by an earlier version."""
-        samples = [case for case, entry in self.entries.items() if isinstance(entry, CountSample)]
-        return set(self.labels) - set(map(algorithm_label, samples))
+    def obsolete(self) -> set[str]:
+        """Return the algorithms whose sampled cases today's code cannot repeat."""
+        return {label for label in self.counted if identity_of(self.entries, label).is_obsolete}
 
     @property
     def expected(self) -> dict[str, Entry]:
-        """Return the cases that today's gate should still have; it replaced `totals_only`."""
-        replaced = self.totals_only
+        """Return the cases that today's gate should still have."""
+        replaced = self.obsolete
         cases = {key: it for key, it in self.entries.items() if not isinstance(it, str | Identity)}
         return {case: it for case, it in cases.items() if algorithm_label(case) not in replaced}
 
@@ -104,7 +108,7 @@ class Baseline(msgspec.Struct):
         current = {algorithm_label(case) for case, it in samples.items() if it.totals is not None}
         # Today's version stores no trials either, if no election of the algorithm succeeds
         earlier = (it for it in self.labels if identity_of(self.entries, it).schema < SCHEMA)
-        return set(earlier) - current
+        return set(earlier) - current - self.obsolete
 
     def check_no_conflict(self, path: Path, labels: Mapping[str, str], update: bool) -> None:
         """Reject a file with merge conflicts, unless `update` rewrites all of them."""
@@ -201,22 +205,10 @@ def decode_entry(case: str, data: msgspec.Raw | str) -> Entry:
         if " under " not in name:
             return msgspec.json.decode(data, type=ExactCount, strict=False)
         parse_case_name(label, name)
-        return migrate_bytes(msgspec.json.decode(data, type=CountSample, strict=False))
+        return msgspec.json.decode(data, type=CountSample, strict=False)
     except ValueError as error:
         reason = str(error).replace(" - at `$.", " in `")
         raise EntryError(f"key {case!r}: {reason}") from None
-
-
-def migrate_bytes(sample: CountSample) -> CountSample:
-    """Turn the `bytes` of an earlier version, which include each message's name, into payload."""
-    counts = dict(sample.counts)
-    if PAYLOAD in counts or "bytes" not in counts:
-        return sample
-    total = counts.pop("bytes")
-    kinds = filter(is_message_type, counts)
-    names = sum(counts[kind].mean * len(msgspec.msgpack.encode(kind)) for kind in kinds)
-    counts[PAYLOAD] = Mean(max(0, round(total.mean - names, 4)), total.spread)
-    return msgspec.structs.replace(sample, counts=counts)
 
 
 def normalize_case_name(case: str) -> str:

@@ -30,7 +30,6 @@ def has_fault(case: SampledCase, name: str) -> bool:
 
 
 CHANGED_CASES = (
-    ChangedCases(6, "the baseline is from before 0.5.0", lambda _: True),
     ChangedCases(
         8,
         "it now counts its quorums as ZooKeeper does",

@@ -109,16 +109,23 @@ def list_uncompared_algorithms(results: Sequence[CaseResult]) -> list[str]:
 
 
 def describe_unrecorded(path: Path, matched: Matched) -> str | None:
-    """Name the algorithms that the baseline lacks, with the command that records only them."""
+    """Name the algorithms whose cases the baseline lacks, and the command that records them."""
     counted = matched.baseline.counted
-    names = [name for name, label in matched.labels.items() if label not in counted]
-    if not names:
+    obsolete = matched.baseline.obsolete
+    missing = [name for name, label in matched.labels.items() if label not in counted]
+    too_old = [name for name, label in matched.labels.items() if label in obsolete]
+    lacks = []
+    if missing:
+        lacks.append(f"no case of {', '.join(map(repr, missing))}")
+    if too_old:
+        lacks.append(f"only cases from before 0.5.0 of {', '.join(map(repr, too_old))}")
+    if not lacks:
         return None
+    names = missing + too_old
     baseline = () if path == BASELINE else ("--baseline", path)
     command = format_command("regress", "-a", ",".join(names), *baseline, "--update")
-    lacks = f"{str(path)!r} has no case of {', '.join(map(repr, names))}"
     whose = "its" if len(names) == 1 else "their"
-    return f"{lacks}; record {whose} counts with: {command}"
+    return f"{str(path)!r} has {', and '.join(lacks)}; record {whose} counts with: {command}"
 
 
 # -- what is bad, and fails nothing --------------------------------------------------------------

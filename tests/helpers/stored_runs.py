@@ -27,7 +27,8 @@ def repeat_run(stored: Path, out: Path) -> Path:
     """Run the command that wrote a stored run, with today's code."""
     manifest = read_manifest(stored)
     _program, name, *words, _out = manifest.command.split()
-    profile = ("--profile", "pipes") if manifest.old_defaults else ()
+    # Before 0.11.0, a command without a profile had the conditions of `pipes`
+    profile = ("--profile", "pipes") if manifest.schema < 11 and "--profile" not in words else ()
     succeed(name, *profile, *words, str(out))
     return out
 

@@ -13,7 +13,7 @@ REPORT = ROOT / "bench" / "report"
 RULES = {
     r"schema|\w*SCHEMA\w*": {"data/upgrade.py", "data/corrected_trials.py"},
     r"CORRECTIONS|bench\.trial\.corrections": {"data/corrected_trials.py"},
-    r"bench\.report\.data\.corrected_trials": {"data/upgrade.py", "compare/changed_rules.py"},
+    r"bench\.report\.data\.corrected_trials": {"data/upgrade.py", "compare/compare.py"},
 }
 
 

@@ -20,7 +20,6 @@ from typing import NamedTuple
 
 from bench._support.plural import pluralize
 from bench.errors import BadInputError
-from bench.report.compare.changed_rules import find_affected
 from bench.report.compare.comparison import (
     ComparedValue,
     Comparison,
@@ -38,6 +37,7 @@ from bench.report.compare.notes import (
 )
 from bench.report.compare.omissions import (
     describe_changed_rules,
+    describe_incomparable,
     describe_inconclusive,
     describe_invalid,
     describe_lacking_kinds,
@@ -67,6 +67,7 @@ from bench.report.compare.samples import (
     keep_shared_measures,
 )
 from bench.report.compare.traffic import add_traffic, name_changed_types, withhold_praise
+from bench.report.data.corrected_trials import find_corrected
 from bench.report.data.frames import check_memory
 from bench.report.data.grouping import CellKey, find_cells
 from bench.report.data.load import load_results
@@ -111,7 +112,10 @@ def compare_results(before: Results, after: Results) -> Comparison:
     other_options = list_other_options(before, after)
     notes += [*note_conditions(before, after, aliases), *other_options]
 
-    affected = shared & find_affected(before, after)
+    # A difference in these cells is not blamed on the algorithm
+    corrected, incomparable = find_corrected(before.trials, after.trials)
+    affected = corrected | incomparable
+    gaps += describe_incomparable(before, after, incomparable)
     changes, exact = compare_counts(before, after, unpooled=affected)
     changes += compare_safety(before, after, unpooled=affected)
     sampled = Sampled([], [], [f"{before.engine} and {after.engine}: {OTHER_ENGINES}"])
@@ -132,7 +136,7 @@ def compare_results(before: Results, after: Results) -> Comparison:
     edited = list_edited(before, after, aliases)
     unaffected = [it for it in changes if it.cell not in affected]
     omissions = [
-        *describe_changed_rules(changes, affected, edited),
+        *describe_changed_rules(changes, corrected, edited),
         *describe_invalid(before, after, shared),
         *describe_inconclusive(unaffected, elections),
         *describe_uncounted(before, after, changes, exact, affected),
@@ -143,7 +147,7 @@ def compare_results(before: Results, after: Results) -> Comparison:
     for text, is_gap in omissions:
         place = gaps if is_gap else notes
         place.append(text)
-    if exempt := len({cell for cell in affected & shared if cell.algorithm not in edited}):
+    if exempt := len({cell for cell in corrected if cell.algorithm not in edited}):
         caveats.append(f"{exempt} of {len(shared)} cells are exempt, since the suite has changed")
 
     noisy = list(filter(_is_noisy_rise, unaffected))

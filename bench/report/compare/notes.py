@@ -7,7 +7,6 @@ from typing import Any
 import numpy as np
 
 from algorithms import ALGORITHMS
-from bench.report.compare.old_defaults import advise_old_defaults
 from bench.report.compare.samples import MARGIN_IF_BUSY, slowdown_margin
 from bench.report.data.condition_columns import CONDITIONS
 from bench.report.data.condition_keys import LOOSE_CONDITIONS
@@ -44,8 +43,6 @@ def note_conditions(before: Results, after: Results, aliases: dict[str, str]) ->
     if has_wall_times and slowdown_margin(before, after) == MARGIN_IF_BUSY:
         factor = f"a factor of {MARGIN_IF_BUSY:g}"
         notes.append(f"the machine was busy: only times that differ by more than {factor} count")
-    if advice := advise_old_defaults(before, after):
-        notes.append(advice)
     return [*notes, *_describe_winners(before, after, aliases)]
 
 

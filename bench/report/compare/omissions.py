@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
+from bench._support.shell_commands import format_command
 from bench.report.compare.comparison import (
     COMPARED,
     GATED,
@@ -30,6 +31,7 @@ from bench.report.data.conditions import NamedConditions
 from bench.report.data.grouping import CellKey, find_cells
 from bench.report.data.measures import DOWNTIME, FAILOVER, IDLE_MESSAGES, MESSAGES
 from bench.report.data.results import Results
+from bench.report.narrative.run_metadata import shorten_run_path
 from bench.runs.storage.rerun_commands import format_resume
 from bench.trial.format_names_and_units import format_count
 from bench.trial.parameter_units import join_parameters, split_parameters
@@ -56,6 +58,19 @@ def describe_changed_rules(
         yield Omission(f"{what}, and {names} has changed too; record the older run again", is_gap)
     else:
         yield Omission(f"{what}, so a difference there is no regression", is_gap=False)
+
+
+def describe_incomparable(before: Results, after: Results, cells: set[CellKey]) -> list[str]:
+    """Explain why runs cannot pass if nobody knows what the suite has changed between them."""
+    if not cells:
+        return []
+    where = f"the suite itself may have changed {pluralize(len(cells), 'cell')} between these runs"
+    commands = []
+    for run in (before, after):
+        if run.past.is_long_past:
+            own = run.metadata.settings.algorithm_arguments if run.metadata.settings else ()
+            commands.append(format_command("replay", shorten_run_path(run.folder), *own))
+    return [f"{where}; repeat the older trials with {' and '.join(commands)}"]
 
 
 def describe_invalid(before: Results, after: Results, shared: set[CellKey]) -> Iterator[Omission]:

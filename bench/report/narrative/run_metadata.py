@@ -47,7 +47,8 @@ def format_repeat(results: Results) -> str | None:
     manifest = results.metadata
     if has_constants(manifest.sources):
         return None
-    if manifest.command != UNKNOWN_CALL and not manifest.old_defaults:
+    # The command of an old run may mean other conditions today
+    if manifest.command != UNKNOWN_CALL and not results.past.is_long_past:
         return format_again(manifest.command)
     settings = manifest.settings
     if settings is None:

@@ -1,6 +1,5 @@
 """An algorithm keeps its entries through renames, and never takes those of another."""
 
-import json
 from dataclasses import make_dataclass
 from pathlib import Path
 
@@ -8,10 +7,10 @@ import msgspec
 import pytest
 
 from algorithms.model import Message
-from bench.regress.baseline import Baseline, read_baseline
+from bench.regress.baseline import Baseline
 from bench.regress.baseline_identity import identify, match_algorithms
 from bench.regress.sampled.cases import SampledCase
-from bench.regress.sampled.payload import PAYLOAD, encode_payload
+from bench.regress.sampled.payload import encode_payload
 from bench.regress.sampled.samples import make_sample, simulate_trials
 from bench.trial import resolve
 from tests import ROOT
@@ -97,12 +96,3 @@ def test_no_name_is_part_of_a_payload():
         return encode_payload(inner((inner(1), {2: record(3)})))
 
     assert encode("a") == encode("much_longer") == msgspec.msgpack.encode([[[1], {2: [3]}]])
-
-
-def test_the_bytes_of_an_earlier_baseline_lose_the_names():
-    # Five tokens of 12 bytes: one for the array, six for the name, and five for the id
-    counts = {"Token": [5, 0], "Token after the start": [5, 0], "bytes": [60, 0], "failed": [0, 0]}
-    PATH.write_text(json.dumps({"ring under none n=5": {"trials": 100, "counts": counts, "same": 1}}))
-    (sample,) = read_baseline(PATH).entries.values()
-    assert sample.counts[PAYLOAD].mean == 30
-    assert "bytes" not in sample.counts

@@ -38,7 +38,8 @@ def test_only_the_counts_of_a_corrected_fault_decide_nothing(schema, fault, now,
 
 
 def test_the_outputs_for_ci_say_what_was_not_compared(tmp_path):
-    ((case, before),) = read_cases("bully", "bully", {"bully under reorder:0.3 n=6": make_sample()}).samples.items()
+    known = {"bully is": Identity((), schema=7), "bully under reorder:0.3 n=6": make_sample()}
+    ((case, before),) = read_cases("bully", "bully", known).samples.items()
     results = [compare_sampled_case("bully", case, before, make_sample(20), limit=5)]
     for write in (write_gate_junit, write_gate_summary):
         write(tmp_path / write.__name__, conclude(results, tmp_path))
@@ -52,6 +53,29 @@ def test_nor_do_those_of_a_corrected_algorithm(schema, status):
     known = {f"{name} is": Identity((), schema=schema), f"{name} under none n=6": make_sample()}
     ((case, before),) = read_cases(name, name, known).samples.items()
     assert compare_sampled_case(name, case, before, make_sample(20), limit=5).status == status
+
+
+@pytest.mark.parametrize(
+    ("schema", "case", "is_compared"),
+    [
+        (8, "bully under churn:rate=60,for=50ms heartbeats n=7", False),
+        (9, "bully under churn:rate=60,for=50ms heartbeats n=7", True),
+        (8, "bully under churn:rate=60,for=50ms n=7", True),
+        (8, "bully under crash-recover:after=20ms heartbeats n=7", True),
+        (9, "paxos under none n=6", True),
+        (9, "paxos under delay:exp:1ms n=6", False),
+        (10, "paxos under delay:exp:1ms n=6", True),
+    ],
+)
+def test_the_gate_exempts_only_the_cases_that_may_have_changed(schema, case, is_compared):
+    name = case.split()[0]
+    (stored,) = read_cases(name, name, {f"{name} is": Identity((), schema=schema), case: make_sample()}).samples
+    assert (stored.not_compared is None) == is_compared
+
+
+def test_a_baseline_from_before_0_5_0_keeps_only_its_exact_cases():
+    stored = read_cases("ring", "ring", {"ring under none n=4": make_sample(), "ring all n=4": 20})
+    assert (stored.samples, stored.counts) == ({}, {" all n=4": 20})
 
 
 @pytest.mark.parametrize(

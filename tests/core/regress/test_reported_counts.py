@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from algorithms.model import Bounds, Formula
 from bench.engines.extremes.search import Election, count_messages
 from bench.regress import ci_files, complexity_limits
-from bench.regress.baseline import Baseline
+from bench.regress.baseline import Baseline, Identity
 from bench.regress.case_lines import describe_case
 from bench.regress.election_table import list_rows, summarize_entries
 from bench.regress.exact_cases import WorstFound, make_case_scenario
@@ -28,6 +28,7 @@ from bench.regress.sampled.samples import SIZE, UNFINISHED, CountSample, make_sa
 from bench.regress.show_side_by_side import truncate
 from bench.regress.stored_cases import read_cases
 from bench.regress.worst_cases import WorstCaseJob, check_worst_case, check_worst_cases
+from bench.trial.row import SCHEMA
 from tests import ROOT
 from tests.helpers.gate_results import compare_sampled_case, conclude, judge_count
 
@@ -175,7 +176,8 @@ def test_the_table_of_a_baseline_gives_the_bytes_of_the_messages_that_it_counts(
 
 
 def test_a_case_that_is_gone_keeps_its_count_and_is_no_passed_test(tmp_path):
-    (gone,) = find_missing_cases(Baseline({"raft under none n=16": BEATING}), {"raft": "raft"}, [])
+    stored = Baseline({"raft is": Identity((), schema=SCHEMA), "raft under none n=16": BEATING})
+    (gone,) = find_missing_cases(stored, {"raft": "raft"}, [])
     assert ci_files.case_as_json(gone)["baseline"] == 7
     ci_files.write_gate_junit(tmp_path / "gate.xml", conclude([gone], tmp_path))
     assert [it.text for it in ElementTree.parse(tmp_path / "gate.xml").iter("skipped")] == ["only the baseline has it"]
@@ -207,4 +209,5 @@ def test_an_election_that_raises_has_no_count_and_the_larger_ones_are_not_gone(t
     (broken,) = map(judge_case, check_worst_cases(WorstCaseJob(name, {}, search=False)))
     assert ci_files.case_as_json(broken)["messages"] is None
     stored = Baseline({"lcr worst found n=8": broken.measured.worst, "lcr under none n=4": CountSample(1, {}, 0)})
+    stored.entries["lcr is"] = Identity((), schema=SCHEMA)
     assert [it.name for it in find_missing_cases(stored, {name: "lcr"}, [broken])] == ["lcr under none n=4"]

@@ -8,6 +8,7 @@ from xml.etree import ElementTree
 import pytest
 from msgspec.structs import replace
 
+from bench.errors import BadInputError
 from bench.regress import main, stored_cases
 from bench.regress.baseline import read_baseline, write_baseline
 from tests.helpers.gate import BASELINE, SmallGate
@@ -62,11 +63,12 @@ def test_only_0_9_and_later_ran_the_sampled_cases_that_a_baseline_lacks(make_gat
     assert make_gate(OLD, ADDED)(*SILENT_AMONG_SIX)[0] == code
 
 
-def test_a_worst_case_fails_no_baseline_from_before_the_search(make_gate):
+def test_a_worst_case_fails_no_baseline_from_before_the_search(make_gate, capsys):
     make_gate(OLD)(*SILENT_AMONG_SIX, update=True)
     regress = make_gate(OLD, worst_sizes=(6,))
     assert regress(*SILENT_AMONG_SIX)[0] == 1
     date_baseline(schema=0)
-    code, said = regress(*SILENT_AMONG_SIX)
-    assert (code, "warning mine.py:LCR worst found n=6: no single leader" in said) == (0, True)
+    with pytest.raises(BadInputError, match=r"only cases from before 0\.5\.0"):
+        regress(*SILENT_AMONG_SIX)
+    assert "warning mine.py:LCR worst found n=6: no single leader" in capsys.readouterr().out
     assert regress(*SILENT_AMONG_SIX, update=True)[0] == 1

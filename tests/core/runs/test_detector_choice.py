@@ -8,7 +8,6 @@ import pytest
 from bench.engines.base.interface import Job
 from bench.errors import BadInputError, ElectionBenchWarning
 from bench.report.compare.compare import compare_runs
-from bench.report.compare.comparison import Difference
 from bench.report.data.load import load_results
 from bench.report.table.cells import Detection
 from bench.runs.engine_registry import get_engine
@@ -104,14 +103,6 @@ def runs(tmp_path_factory) -> tuple[Path, Path]:
 def test_the_command_that_started_a_run_resumes_it(runs) -> None:
     for folder in runs:
         check_resumed(read_manifest(folder).settings, STORED, "pipes")
-
-
-@pytest.mark.parametrize("order", [1, -1])
-def test_compare_blames_the_suite_but_not_for_own_heartbeats(runs, order) -> None:
-    comparison = compare_runs(*runs[::order])
-    assert any("the suite itself has changed 1 cell " in note for note in comparison.notes)
-    assert {it.verdict for it in comparison.changes} == {Difference.SAME, Difference.CHANGED}
-    assert not comparison.missing
 
 
 def test_a_detector_that_the_user_chose_is_another_condition(runs, tmp_path) -> None:

@@ -10,33 +10,33 @@ import pytest
 from bench.engines.base.interface import Settings
 from bench.report.data.load import load_results
 from bench.runs.merge import store_joined
+from bench.trial.corrections import CORRECTIONS, Correction
 from bench.trial.row import SCHEMA
 from tests.helpers.fake_runs import make_trial, write_run
-from tests.helpers.stored_runs import STORED, copy_as_unedited, repeat_run
-from tests.helpers.written_runs import FAILED, SIMULATED
+from tests.helpers.stored_runs import STORED, repeat_run
+from tests.helpers.written_runs import SIMULATED
 
 pytestmark = pytest.mark.filterwarnings("ignore:left out")
 
-BLAMED = FAILED | {"within_model": True}
-# For each algorithm of `simulate`, the schemas of its corrections, and the seeds whose trials they concern
-CONCERNED = {
-    "bully": {},
-    "flood_max": {9: {2, 5}, 10: {4}},
-    "lamport": {10: {4}},
-    "paxos": {10: set(range(8))},
-    "ring": {10: {4}},
-}
+# For each algorithm of `simulate`, the seeds whose trials the planted correction applies to
+CONCERNED = {"bully": set(), "paxos": set(range(8)), "ring": {2, 5}}
+
+
+@pytest.fixture(autouse=True)
+def planted_correction(monkeypatch):
+    """Plant a correction that picks some trials by a column which does not set their cell apart."""
+    planted = Correction("planted", lambda it: it.algorithm == "paxos" or "leader-f3" in it.fault)
+    corrections = [*(it for it in CORRECTIONS if it.since < SCHEMA), planted]
+    for module in ("bench.runs.repeated_trials", "bench.report.data.corrected_trials"):
+        monkeypatch.setattr(f"{module}.CORRECTIONS", corrections)
 
 
 def simulate(seed):
     """Return a trial of each cell. A seed gives the same rows in every schema."""
-    ending = BLAMED if seed == 4 else {}
     cells = {
         "bully": {},
-        "flood_max": {"topology": "star", "dead": "1", "fault": "crash:0", "disconnected": seed in (2, 5), **ending},
-        "lamport": {"dead": "1", **ending},
         "paxos": {"fault": "leader-crash"},
-        "ring": {"dead": "1", "fault": f"cut:leader-f{1 + seed % 3},for=1s", "cut_shape": "leader-f1", **ending},
+        "ring": {"dead": "1", "fault": f"cut:leader-f{1 + seed % 3},for=1s", "cut_shape": "leader-f1"},
     }
     return [make_trial(0, name, seed=seed, **SIMULATED, **columns) for name, columns in cells.items()]
 
@@ -52,7 +52,7 @@ def store(folder, schema_by_seed):
 def draw_run(rng):
     """Return the schema of each seed of a run, which a later release may have resumed."""
     seeds = rng.choice([range(4), range(3, 8), range(8)])
-    begun = rng.randint(8, SCHEMA)
+    begun = rng.randint(SCHEMA - 3, SCHEMA)
     resumed = rng.choice([begun, begun, SCHEMA])
     return {seed: begun if seed < 3 else resumed for seed in seeds}
 
@@ -60,8 +60,10 @@ def draw_run(rng):
 def expect_cells(runs):
     trials = {trial for run in runs for trial in run.items()}
     cells = defaultdict(set)
-    for name, corrections in CONCERNED.items():
-        dividing = [since for since, seeds in corrections.items() if any(s in seeds and it < since for s, it in trials)]
+    for name, concerned in CONCERNED.items():
+        dividing = list(range(SCHEMA))
+        if any(seed in concerned and schema < SCHEMA for seed, schema in trials):
+            dividing.append(SCHEMA)
         for seed, schema in trials:
             cells[name, sum(schema >= since for since in dividing)].add(seed)
     return sorted((name, sorted(seeds)) for (name, _), seeds in cells.items())
@@ -91,19 +93,15 @@ def test_each_cell_has_all_distinct_trials_of_the_runs_that_it_pools(tmp_path, s
 
 
 def test_a_concerned_trial_of_one_older_run_sets_the_other_apart_too(tmp_path):
-    runs = {"a": dict.fromkeys([0, 1], 9), "b": dict.fromkeys([3, 4], 9), "new": dict.fromkeys([0, 1, 3], 10)}
+    last = SCHEMA - 1
+    runs = {"a": dict.fromkeys([0, 1], last), "b": dict.fromkeys([2, 3], last), "new": dict.fromkeys([0, 1, 3], SCHEMA)}
     cells = read_cells(*(store(tmp_path / name, run) for name, run in runs.items()))
-    assert [seeds for name, seeds in cells if name == "lamport"] == [[0, 1, 3], [0, 1, 3, 4]]
-    assert [seeds for name, seeds in cells if name == "bully"] == [[0, 1, 3, 4]]
+    assert [seeds for name, seeds in cells if name == "ring"] == [[0, 1, 2, 3], [0, 1, 3]]
+    assert [seeds for name, seeds in cells if name == "bully"] == [[0, 1, 2, 3]]
 
 
-def test_the_stored_runs_of_all_schemas_merge_into_whole_cells(tmp_path):
-    # Since schema 11, their command has other conditions unless it names `pipes`
-    older = STORED[:10]
-    folders = [copy_as_unedited(stored, tmp_path / stored.name) for stored in older]
-    folders.append(repeat_run(older[-1], tmp_path / "today"))
-    cells = read_cells(merge(tmp_path / "merged", *folders))
-    # Before schema 7, rows lack columns of today's, and so count as further trials: all of a cell, or none
-    assert [(name, sorted(set(seeds))) for name, seeds in cells] == read_cells(folders[-1])
-    assert all(len({*map(seeds.count, seeds)}) == 1 for _, seeds in cells)
-    assert read_cells(*folders[6:]) == read_cells(folders[-1])
+def test_the_stored_runs_of_long_past_schemas_merge_into_cells_of_their_own(tmp_path):
+    older = STORED[: SCHEMA - 2]
+    today = repeat_run(older[-1], tmp_path / "today")
+    cells = read_cells(merge(tmp_path / "merged", *older, today))
+    assert cells == sorted((len(older) + 1) * read_cells(today))

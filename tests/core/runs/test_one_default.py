@@ -2,16 +2,13 @@
 
 import shlex
 import shutil
-from contextlib import chdir
 
 import pytest
 from msgspec.structs import replace
 
 from bench import api
 from bench.commands.pytest_benchmark_helper import run_cell
-from bench.errors import BadInputError
 from bench.oracle.checked_simulation import replay_command
-from bench.report.compare.compare import compare_runs
 from bench.report.narrative.run_metadata import format_repeat
 from bench.run_options import RUN_OPTIONS
 from bench.runs.engine_registry import get_engine
@@ -20,7 +17,6 @@ from bench.runs.single_trial import bare_trial_settings, single_trial_settings
 from bench.runs.storage.reader import read_manifest, read_rows
 from tests import ROOT
 from tests.helpers.in_process import refusal, succeed
-from tests.helpers.stored_runs import copy_as_unedited
 
 CRASH = {"nodes": "5", "faults": "leader-crash", "engine": "simulate"}
 RELEASE = ROOT / "tests" / "stored_runs" / "schema-10"  # a run of 0.10.0 without a profile
@@ -133,7 +129,6 @@ def test_a_plain_run_of_the_last_release_resumes(stored, repeats_flags, tmp_path
     _program, _run, *flags, _o, _out = shlex.split(read_manifest(run).command)
     succeed("run", "--resume", "--no-report", *(flags if repeats_flags else ()), "-o", str(run))
     assert list_results(run) == list_results(stored)
-    assert read_manifest(run).old_defaults
 
 
 def test_it_resumes_with_pipes_but_not_with_other_flags(tmp_path):
@@ -156,15 +151,3 @@ def test_a_resumed_run_has_no_note_on_the_default_profile(tmp_path):
 def test_its_page_offers_no_command_that_now_measures_something_else():
     assert " replay " in format_repeat(api.read(RELEASE))
     assert format_repeat(api.read(RELEASE.with_name("schema-11"))).startswith("election-bench run")
-
-
-def test_compare_names_pipes_when_it_meets_a_new_plain_run(tmp_path):
-    old = copy_as_unedited(RELEASE, tmp_path / "old")
-    _program, *words, _out = shlex.split(read_manifest(old).command)
-    with chdir(tmp_path):
-        succeed(*words, "plain")
-        succeed(*words, "pipes", "--profile", "pipes")
-    with pytest.raises(BadInputError, match=r"old has the defaults .* add --profile pipes"):
-        compare_runs(old, tmp_path / "plain")
-    assert list_results(tmp_path / "pipes") == list_results(old)
-    assert not [note for note in compare_runs(old, tmp_path / "pipes").notes if "defaults" in note]

@@ -1,6 +1,7 @@
 """Runs of two versions of a built-in algorithm are pooled only if both are recorded to behave alike."""
 
 import json
+import shutil
 from pathlib import Path
 
 import pytest
@@ -15,11 +16,9 @@ from bench.runs.merge import join_runs, store_joined
 from bench.runs.options.stored_settings import settings_of
 from bench.runs.start_or_resume import describe_source_changes, resume_run
 from bench.runs.storage.reader import read_manifest
-from bench.trial.corrections import CORRECTIONS, Correction
 from bench.trial.loader import equivalent_code
 from bench.trial.loader.checksums import REELECTION, find_changed, hash_sources
 from bench.trial.loader.equivalent_code import read_versions
-from bench.trial.row import SCHEMA
 from tests import ROOT
 
 RELEASE = ROOT / "tests/stored_runs/release-0.7.0"  # one trial of every algorithm
@@ -68,7 +67,7 @@ def test_only_the_corrected_algorithm_differs_between_two_releases() -> None:
     old = read_manifest(RELEASE).sources
     new = {name: {file: recorded[file] for file in files} for name, files in old.items()}
     changed = set(find_changed(old, new))
-    assert {"quorum/zookeeper_fle.py"} <= changed <= {it.replaced_file for it in CORRECTIONS}
+    assert changed == {"quorum/zookeeper_fle.py"}
 
 
 def test_replay_warns_only_of_code_that_is_not_equivalent() -> None:
@@ -83,11 +82,11 @@ def test_a_run_of_the_release_merges_in_either_order(tmp_path: Path) -> None:
         assert sum(row.algorithm == "ring" for row in join_runs(runs).rows) == 2
 
 
-def test_a_corrected_algorithm_is_not_pooled_and_compare_names_only_it(tmp_path: Path) -> None:
+def test_a_corrected_algorithm_merges_and_compare_names_only_it(tmp_path: Path) -> None:
     new = run_now(tmp_path / "new", "ring,zookeeper_fle")
     for runs in ([RELEASE, new], [new, RELEASE]):
         cells = load_results(*runs).trials.groupby("algorithm")["fault"].nunique()
-        assert (cells["ring"], cells["zookeeper_fle"]) == (1, 2)
+        assert (cells["ring"], cells["zookeeper_fle"]) == (2, 2)
         assert join_runs(runs).manifest.sources["zookeeper_fle"] == hash_sources("zookeeper_fle")
     notes = note_conditions(load_results(RELEASE), load_results(new), {name: name for name in ALGORITHMS})
     assert "other code: quorum/zookeeper_fle.py" in notes
@@ -150,14 +149,11 @@ def test_reelection_is_no_part_of_an_algorithm_that_handles_crashes() -> None:
     assert list_built_in_files("raft") == {"quorum/raft.py"}
 
 
-def test_a_correction_does_not_pool_two_versions_from_before_it(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    correction = Correction(SCHEMA, "planted", file="ring/ring.py")
-    monkeypatch.setattr("bench.runs.merge.CORRECTIONS", [correction])
-    monkeypatch.setattr("bench.runs.merge.LAST_LENIENT_SCHEMA", 0)
-    older = RELEASE.with_name("schema-5")
-    new = run_now(tmp_path / "new", "ring")
-    store_joined([older, new], str(tmp_path / "both"), "").close()
+def test_a_merge_does_not_pool_two_versions_of_one_long_past_schema(tmp_path: Path) -> None:
+    older = RELEASE.with_name("schema-7")
+    store_joined([older, run_now(tmp_path / "new", "ring")], str(tmp_path / "both"), "").close()
+    edited = shutil.copytree(older, tmp_path / "edited") / "manifest.json"
+    (checksum,) = read_manifest(older).sources["ring"].values()
+    edited.write_text(edited.read_text().replace(checksum, "0" * 64))
     with pytest.raises(BadInputError, match=r"ring.py differs"):
-        join_runs([tmp_path / "both", RELEASE.with_name("schema-7-cuts")])
+        join_runs([tmp_path / "both", edited.parent])

@@ -7,14 +7,15 @@ import pandas as pd
 import pytest
 
 from algorithms import ALGORITHMS
+from bench.trial.corrections import Correction
 from bench.trial.loader.checksums import hash_file
 from bench.trial.loader.equivalent_code import FileVersion, read_versions
+from bench.trial.row import SCHEMA
 from tests import ROOT
 from tests.helpers.fake_runs import make_trial, write_run
 from tests.helpers.in_process import succeed
 from tests.tools.equivalent_code import (
     check_and_record,
-    list_edits,
     list_unexplained,
     record,
     write_baseline_profile,
@@ -59,14 +60,11 @@ def test_another_behaviour_is_refused(release, table):
     assert not read_versions(table)
 
 
-def test_a_file_that_a_correction_replaces_is_not_recorded(release):
-    append(release, "quorum/zookeeper_fle.py", "# a comment")
-    assert not list(list_edits(release, schema=7))
-
-
-def test_only_corrections_and_new_columns_excuse_a_difference(tmp_path):
+def test_only_corrections_and_new_columns_excuse_a_difference(tmp_path, monkeypatch):
+    planted = Correction("planted", lambda it: "reorder" in it.fault)
+    monkeypatch.setattr("bench.trial.corrections.CORRECTIONS", [planted])
     faults = ("none", "reorder:0.5", "loss:0.1", "loss:0.2")
-    old = write_run(tmp_path / "old", [make_trial(at, fault=it, schema=7) for at, it in enumerate(faults)])
+    old = write_run(tmp_path / "old", [make_trial(at, fault=it, schema=SCHEMA - 1) for at, it in enumerate(faults)])
     cells = pd.read_csv(old / "trials.csv", dtype=str)
     cells.drop(columns="uss_kb").to_csv(old / "trials.csv", index=False)
     changed = [make_trial(at, fault=faults[at], messages=1) for at in (1, 2)]

@@ -12,7 +12,6 @@ from tests.helpers.fake_runs import HEARTBEAT, make_trial, write_run
 from tests.helpers.written_runs import KILLED, SIMULATED, plain, run_of, system_trials, trials
 
 CRASH, PAUSE = "x: crash 7 (leader) after 0s", "x: pause 6 (leader) after 1s"
-OLD_NAMES = {"void": "invalid_reason", "away": "on_other_host"}
 
 # The trials of a run, its manifest, and the columns that it must have
 CASES = {
@@ -116,14 +115,11 @@ CASES = {
     ),
     "rules that were corrected": (
         [
-            *trials(fault="leader-crash+partition:majority,for=1s", schema=[6, 7]),
-            *trials(fault="leader-crash+partition:minority,for=1s", schema=6),  # no newer trial to tell it from
-            *trials(fault="partition:majority,for=1s", schema=[6, 7]),
-            *trials(fault="cut:leader-f1,for=1s+cut:f1-f2,for=2s", schema=[6, 7], wall_s=3.0),
-            *trials(fault="cut:leader-f1,for=1s+cut:f1-f2,for=3s", schema=[6, 7], **SIMULATED),
+            *trials(fault="leader-crash", schema=[4, 6, 7]),
+            *trials(fault="partition:minority,for=1s", schema=6),  # no newer trial to tell it from
         ],
         {},
-        {"rules": ["before schema 7", "", "", "", "", "before schema 7", "", "", ""]},
+        {"rules": ["before schema 5", "before schema 7", "", ""]},
     ),
     "failover": (
         [
@@ -189,9 +185,8 @@ def test_the_added_columns(tmp_path, case) -> None:
     rows, manifest, expected = CASES[case]
     loaded = run_of(tmp_path / "run", rows, **manifest).trials
     assert plain(loaded[[*expected]]) == expected
-    assert all(loaded[old].equals(loaded[new]) for old, new in OLD_NAMES.items())
     pinned = {column for _, _, columns in CASES.values() for column in columns}
-    assert set(loaded) - set(COLUMNS) - pinned == set(OLD_NAMES), "give each new column a case"
+    assert set(loaded) - set(COLUMNS) - pinned == set(), "give each new column a case"
 
 
 @pytest.mark.parametrize(("manifest", "order"), [({}, [1, 0]), ({"order": {"seed": 1, "rounds": 2}}, [0, 1])])

@@ -6,14 +6,14 @@ from bench import api
 from bench.report.data.load import load_results
 from bench.runs.storage.reader import read_rows
 from bench.trial.row import SCHEMA
-from tests.helpers.in_process import succeed
+from tests.helpers.in_process import invoke
 from tests.helpers.stored_runs import WITHOUT_LEADERS, repeat_run
 from tests.helpers.stored_runs import old_run as old_run
 
 
 def test_a_run_of_an_earlier_version_can_be_compared(old_run, tmp_path):
     """Earlier versions measured some times in another way, but counted the same messages."""
-    said = succeed("compare", str(old_run), str(repeat_run(old_run, tmp_path / "today"))).stdout
+    said = invoke("compare", str(old_run), str(repeat_run(old_run, tmp_path / "today"))).stdout
     assert "exact counts by message type: 10 compared, none differs" in said
 
 
@@ -36,6 +36,6 @@ def test_counting_the_leaders_and_brief_overlaps_is_no_change(tmp_path, older):
     assert any(new.leaders > 1 or new.cut_outcome != old.cut_outcome for old, new in pairs)
     before, after = (load_results(run).trials[["outcome", "cut_outcome"]] for run in (older, newer))
     assert before.equals(after)
-    said = succeed("compare", str(older), str(newer)).stdout
+    said = invoke("compare", str(older), str(newer)).stdout
     assert "safety and liveness" in said
     assert said.count(" compared, ") == said.count(" compared, none differs")

@@ -1,14 +1,12 @@
 """Planted changes: the gate reports regressions and nothing else. `make mutants` tries all of them."""
 
-from bench.regress.baseline import read_baseline
 from tests.helpers.nightly import parametrize
-from tests.tools.mutants.plants import BASELINE, BY_HAND, Plant, find_plants, try_plant
+from tests.tools.mutants.plants import BY_HAND, Plant, find_plants, try_plant
 
 PLANTS = list(find_plants())
 MISSED = {change for _, change, _, _ in BY_HAND} | {"a token holds all ids that it met"}  # by a gate of single trials
 SUBTLE = [it for it in PLANTS if it.change in MISSED or str(it) == "chang_roberts: later, chang_roberts.py"]
-TOTALS = read_baseline(BASELINE).totals_only  # algorithms of which the baseline has only totals, until --update
-SENDS = [it for it in PLANTS if it.change in ("sent twice", "not sent") and it.algorithm not in TOTALS]
+SENDS = [it for it in PLANTS if it.change in ("sent twice", "not sent")]
 CHOSEN = [*SENDS[::30], *SUBTLE]
 SAMPLE = [it for it in CHOSEN if it.algorithm == "bully"]  # the others run nightly
 
