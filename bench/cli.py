@@ -136,8 +136,8 @@ def run(  # noqa: PLR0913
     **given: Any,
 ) -> None:
     """Run elections under injected faults, and write a row for each trial, figures and a report.
-    Without --profile, algorithms run under the conditions of make bench. Without -n and -f, they
-    also get its further sizes and failure patterns, and its number of trials for each cell.
+    Conditions that neither a flag nor a profile sets are those of make bench. Without --profile,
+    -n and -f, algorithms also get its further sizes and failure patterns, and its trials.
     After an edit of an algorithm, the summary ends with what changed since the last such run.
     The exit code is 1 if a safety or liveness property was violated, or if no trial was valid.
     A violation under faults that the algorithm's model excludes is reported, but exits 0.
@@ -500,7 +500,7 @@ def calibrate(nodes: str, quick: bool, as_json: bool) -> None:
     from bench.runs.parse_options import parse_int
 
     sizes = tuple(parse_int("nodes", word, 1) for word in nodes.split(","))
-    ProcessesEngine().check_sizes(sizes if quick else (*sizes, 256))
+    ProcessesEngine().check_capacity(max(sizes if quick else (*sizes, 256)))
     rows = measure_machine(sizes, quick)
     if as_json:
         click.echo(json.dumps(rows))

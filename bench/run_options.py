@@ -239,7 +239,7 @@ RUN_OPTIONS = {
         Flag(
             "--detector",
             "How nodes detect a failure: perfect (at once), heartbeat[:period=...,timeout=...,"
-            "probe=all], heartbeat:direct, or a list to compare.",
+            "probe=all], heartbeat:direct, auto, or a list to compare.",
             "list",
             "DETECTORS",
             default="heartbeat:probe=all",

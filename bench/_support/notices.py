@@ -6,9 +6,6 @@ it, and pandas and matplotlib call that all the time.
 
 import sys
 import warnings
-from collections.abc import Iterator
-from contextlib import contextmanager, redirect_stderr
-from io import StringIO
 from typing import Any
 
 from bench.errors import ElectionBenchWarning
@@ -36,18 +33,6 @@ def print_note(text: str) -> None:
     """Print a line in the name of the suite, unless this command has already done so."""
     if _is_new(text):
         print(f"election-bench: {text}", file=sys.stderr)
-
-
-@contextmanager
-def discarding_notes() -> Iterator[None]:
-    """Print nothing on standard error in this block, and do not count its notes as printed."""
-    global _printed
-    before = None if _printed is None else set(_printed)
-    try:
-        with redirect_stderr(StringIO()):
-            yield
-    finally:
-        _printed = before
 
 
 def _is_new(text: str) -> bool:

@@ -24,7 +24,7 @@ from bench.live.session import (
     LiveSession,
     ViewerRequest,
 )
-from bench.runs.options.measured_values import read_measured
+from bench.runs.options.timeout_room import read_measured
 from bench.trace.player import fill_template, format_player
 from bench.trial.format_names_and_units import algorithm_label, join_names
 from bench.trial.scenario import Scenario

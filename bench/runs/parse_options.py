@@ -31,6 +31,8 @@ from bench.trial.network.topology import check_topology_name
 from bench.trial.properties import format_properties, parse_properties
 from bench.trial.resolve import Configurable
 
+AUTO = "auto"  # as a detector: `perfect` for the faults that it can report, and else `heartbeat`
+
 
 def split_words(value: Any) -> list[str]:
     """Split a list or a comma-separated string into stripped words."""
@@ -188,6 +190,8 @@ def parse_topology(value: Any) -> str:
 
 
 def parse_detectors(value: Any) -> tuple[str, ...]:
+    if value == AUTO:
+        return (AUTO,)
     detectors = split_detectors(_parse_list(value))
     for detector in detectors:
         parse_detector(detector, 1.0)

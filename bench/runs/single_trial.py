@@ -144,18 +144,17 @@ def make_single_settings(options: Mapping[str, Any], profile: str, number: int) 
     """Return the settings of one trial in the grid `number` of a profile; 0 is its top."""
     stored = select_grid(read_profile(profile), number) if profile else {}
     complete = partial(complete_options, profile=profile, grid=number)
-    return _make_checked(options, complete, profile, stored)
+    return _make_checked(options, complete, stored)
 
 
 def bare_trial_settings(options: Mapping[str, Any]) -> Settings:
     """Return the settings of one trial under no conditions but those of the options."""
-    return _make_checked(options, partial(make_settings, profile=""), profile="", stored={})
+    return _make_checked(options, partial(make_settings, profile=""), stored={})
 
 
 def _make_checked(
     options: Mapping[str, Any],
     complete: Callable[[dict[str, Any]], Settings],
-    profile: str,
     stored: Mapping[str, Any],
 ) -> Settings:
     """Complete the options, and refuse them if they describe more than one trial."""
@@ -165,7 +164,7 @@ def _make_checked(
     asked = share_properties(complete(flags))
     check_against_graphs(asked, options)
     settings = choose_clocks(asked, options)
-    notes = list_clock_notes(asked, options, profile)
+    notes = list_clock_notes(asked, options)
     options = {**stored, **flags}
     for option, value in options.items():
         if len(expand_options({option: value})) > 1:

@@ -35,6 +35,8 @@ from tests import ROOT
 
 MAX_NODES = 8
 SHARED_OPTIONS = {"engine": "simulate", "trials": 5, "delta": "1ms", "horizon": "500ms"}
+# The conditions of the gate, whatever the defaults of a release are
+SHARED_OPTIONS |= {"latency": "", "clock": "wall", "measured_values": False, "first_election_heartbeats": True}
 # The variations of the baseline whose names are options of `run`
 VARIATIONS = ("initiators=one", "initiators=random:3", "ids=ascending", "ids=descending", "dead=1")
 

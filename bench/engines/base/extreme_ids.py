@@ -23,8 +23,8 @@ def needs_search(grid: Settings, algorithm: str, n: int, fault: str) -> bool:
     return grid.ids in EXTREMES and proven_extreme(grid, algorithm, n, fault) is None
 
 
-def check_extreme(grid: Settings) -> None:
-    """Raise ValueError unless the trials of a grid have one best and one worst case."""
+def check_extreme(grid: Settings, fault: str) -> None:
+    """Raise ValueError unless a grid's trials under a fault have one best and one worst case."""
     unknown = f"there is no single {grid.ids} case"
     if grid.initiators == SPREAD:
         raise ValueError(f"{unknown} with --initiators {SPREAD}; write one or all")
@@ -33,9 +33,8 @@ def check_extreme(grid: Settings) -> None:
         raise ValueError(f"{unknown} if each trial draws a graph {grid.topology}; give one graph")
     if any(isinstance(it, Uniform) for it in parse_properties(grid.properties).values()):
         raise ValueError(f"{unknown} if each trial draws its properties; list their values")
-    for fault in grid.faults:
-        if _list_failures(fault) not in ([], ["leader-crash"]):
-            raise ValueError(f"{unknown} under {fault}; write -f none or -f leader-crash")
+    if _list_failures(fault) not in ([], ["leader-crash"]):
+        raise ValueError(f"{unknown} under {fault}; write -f none or -f leader-crash")
 
 
 def _list_failures(fault: str) -> list[str]:

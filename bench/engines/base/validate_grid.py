@@ -1,4 +1,4 @@
-"""Check that all trials of a grid can run, before the first one starts.
+"""Check whether the sizes, algorithms and faults of a grid can run, before a trial starts.
 
 Each option was validated when it was parsed; these checks involve several options. `BadInputError`
 names the option to change.
@@ -12,22 +12,22 @@ from msgspec.structs import replace
 
 from algorithms.model import Model, Node
 from bench._support.plural import pluralize
-from bench.engines.base.extreme_ids import check_extreme
 from bench.engines.base.grid_scenario import make_grid_scenario
 from bench.engines.base.interface import Settings
-from bench.engines.base.overlay import list_overlays
 from bench.errors import BadInputError, reading
-from bench.trial.failure_detector import Detector
+from bench.trial.failure_detector import Detector, parse_detector
 from bench.trial.faults.catalogue import MAX_FLAPS, MAX_PAUSES
 from bench.trial.faults.parser import LINK_FAULTS, Fault, Faults, parse_joined
 from bench.trial.faults.plan import ANY_KIND, NodeAt
 from bench.trial.faults.planner import is_covered
 from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.network.graph_families import check_family, is_family
+from bench.trial.network.latency import seconds
 from bench.trial.network.partial_connectivity import PATTERNS
-from bench.trial.network.topology import choose_graph, get_graph
-from bench.trial.parameter_units import max_delta
+from bench.trial.network.topology import choose_graph, get_graph, is_overlay
+from bench.trial.parameter_units import resolve_units
 from bench.trial.properties import choose_values
+from bench.trial.resolve import parse_parameters
 from bench.trial.scenario import find_algorithm
 
 MAX_GRAPH_NODES = 1_000_000  # a graph takes 500 bytes per node
@@ -37,16 +37,17 @@ MAX_INJECTIONS = 100_000  # of one fault; all are planned before the trial begin
 LINK_FAULT_NAMES = {"none", "observe", *LINK_FAULTS}  # these remove no node
 
 
-def check_settings(settings: Settings) -> None:
-    """Check a grid at each of its sizes."""
-    for n in settings.nodes:
-        check_dead(settings, n)
-        check_graph(settings, n)
-        check_live(settings, n)
-        check_targets(settings, n)
-        check_survivors(settings, n)
-        check_properties(settings, n)
-        check_scenarios(settings, n)
+def check_parameters(grid: Settings) -> None:
+    """Check that the algorithms accept their parameters, which may be in real units."""
+    for algorithm, texts in grid.parameters.items():
+        node_class = find_algorithm(algorithm)
+        delta = None if grid.delta == "auto" else seconds(grid.delta)
+        with reading(f"--param: {algorithm}"):
+            resolved = resolve_units(node_class.parameters, texts, delta)
+            values = parse_parameters(node_class, resolved)
+            pulse = node_class.model.pulse
+            if pulse is not None and pulse.period(values) >= pulse.timeout(values):
+                raise ValueError("the heartbeat interval must be shorter than the timeout")
 
 
 def may_remove_node(fault: Fault) -> bool:
@@ -97,61 +98,40 @@ def check_start(settings: Settings) -> None:
 
 
 def check_dead(settings: Settings, n: int) -> None:
-    """Check that every dead position exists among `n` nodes."""
+    """Check that every dead position exists among `n` nodes, and that one node is alive."""
     if settings.dead and settings.dead[-1] >= n:
         last = settings.dead[-1]
         where = f"among {n} nodes; positions are 0 to {n - 1}"
         raise BadInputError(f"--dead: there is no position {last} {where}")
+    if len(settings.dead) == n:
+        raise BadInputError(f"--dead: all {n} nodes would be down; leave at least one")
 
 
-def check_graph(settings: Settings, n: int) -> None:
-    """Check that the chosen graph exists for `n` nodes and fits into memory."""
-    on_graph = [name for name in settings.algorithms if needs_graph(name)]
+def check_graph(settings: Settings, n: int, algorithm: str) -> None:
+    """Check that the graph of an algorithm exists for `n` nodes and fits into memory."""
+    model = find_algorithm(algorithm).model
     with reading("--topology"):
-        overlays = list_overlays(settings)
-    if overlays and n > MAX_OVERLAY_NODES:
+        is_routed = settings.routed and is_overlay(model, settings.topology)
+    if is_routed and n > MAX_OVERLAY_NODES:
         room = f"the limit is {MAX_OVERLAY_NODES:,}, so run it without --topology"
-        raise BadInputError(f"--nodes: {n:,} are too many for {overlays[0]} as an overlay; {room}")
-    if not on_graph and not overlays:
+        raise BadInputError(f"--nodes: {n:,} are too many for {algorithm} as an overlay; {room}")
+    if not model.is_on_graph and not is_routed:
         return
-    measuring = [name for name in on_graph if "diameter" in find_algorithm(name).model.knows]
     most = MAX_GRAPH_NODES
     why = "on any graph"
-    if measuring:
+    if "diameter" in model.knows:
         most = MAX_DIAMETER_NODES
-        why = f"{measuring[0]} knows the diameter"
+        why = f"{algorithm} knows the diameter"
     if n > most:
         room = f"the limit is {most:,}"
-        raise BadInputError(f"--nodes: {n:,} nodes are too many for {on_graph[0]} ({why}); {room}")
+        raise BadInputError(f"--nodes: {n:,} nodes are too many for {algorithm} ({why}); {room}")
     with reading("--topology"):
         if is_family(settings.topology) and settings.routed:
             check_family(settings.topology, n)
         elif settings.routed:
             get_graph(settings.topology, n, settings.seed)
-        for name in on_graph:
-            get_graph(choose_graph(find_algorithm(name).model, settings.topology), n, settings.seed)
-
-
-def needs_graph(name: str) -> bool:
-    """Return whether an algorithm runs on a graph that the scenario chooses."""
-    return find_algorithm(name).model.is_on_graph
-
-
-def check_live(settings: Settings, n: int) -> None:
-    """Check that at least one node is alive."""
-    if n - len(settings.dead) < 1:
-        raise BadInputError(f"--dead: all {n} nodes would be down; leave at least one")
-
-
-def check_survivors(settings: Settings, n: int) -> None:
-    """Check that every fault leaves a node that can elect again."""
-    live = n - len(settings.dead)
-    if live >= 2:
-        return
-    for plan in settings.faults:
-        if any(map(may_remove_node, parse_joined(plan))):
-            outcome = f"with {live} alive would leave no node; use more --nodes"
-            raise BadInputError(f"--faults: {plan} at n = {n} {outcome}")
+        if model.is_on_graph:
+            get_graph(choose_graph(model, settings.topology), n, settings.seed)
 
 
 def check_properties(settings: Settings, n: int) -> None:
@@ -160,20 +140,14 @@ def check_properties(settings: Settings, n: int) -> None:
         choose_values(settings.properties, {}, settings.topology, n, settings.seed)
 
 
-def check_scenarios(settings: Settings, n: int) -> None:
-    """Check that `--ids` and `--initiators` are valid for each algorithm."""
-    if settings.ids in EXTREMES:
-        with reading("--ids"):
-            check_extreme(settings)
-        # The initiators are checked with any ids, since these may take a search
-        settings = replace(settings, ids="ascending")
-    for algorithm in settings.algorithms:
-        given = settings.parameters.get(algorithm, {})
-        limit = max_delta(find_algorithm(algorithm).parameters, given)
-        try:
-            make_grid_scenario(settings, algorithm, n, "none", 0, min(1.0, limit))
-        except ValueError as error:
-            raise BadInputError(f"--{name_option(error, 'ids')}: {error}") from None
+def check_scenario(settings: Settings, n: int, algorithm: str) -> None:
+    """Check that `--ids` and `--initiators` are valid for an algorithm."""
+    # Extreme ids may take a search, and the parameters have a check of their own
+    ids = "ascending" if settings.ids in EXTREMES else settings.ids
+    try:
+        make_grid_scenario(replace(settings, ids=ids, parameters={}), algorithm, n, "none", 0, 1.0)
+    except ValueError as error:
+        raise BadInputError(f"--{name_option(error, 'ids')}: {error}") from None
 
 
 def name_option(error: ValueError, otherwise: str) -> str:
@@ -185,13 +159,32 @@ def name_option(error: ValueError, otherwise: str) -> str:
 # -- faults ----------------------------------------------------------------------------------------
 
 
-def check_targets(settings: Settings, n: int) -> None:
-    """Check that every fault has a target."""
-    for text in settings.faults:
-        for fault in parse_joined(text):
-            reason = limit_problem(fault) or inapplicable_reason(fault, settings, n)
-            if reason:
-                raise BadInputError(f"--faults: {fault}: {reason}")
+def check_detectable(settings: Settings, plan: str) -> None:
+    """Check that the nodes can detect the faults of a plan."""
+    with reading("--detector"):
+        times = parse_detector(settings.detector, 1.0)
+    if times is not None or all(find_algorithm(it).model.pulse for it in settings.algorithms):
+        return
+    for fault in parse_joined(plan):
+        if fault.form.needs_heartbeats:
+            reason = "the perfect detector never suspects live nodes"
+            raise BadInputError(f"--faults: {reason}, so {fault} needs --detector heartbeat")
+
+
+def check_targets(settings: Settings, n: int, plan: str) -> None:
+    """Check that every fault of a plan has a target."""
+    for fault in parse_joined(plan):
+        reason = limit_problem(fault) or inapplicable_reason(fault, settings, n)
+        if reason:
+            raise BadInputError(f"--faults: {fault}: {reason}")
+
+
+def check_survivors(settings: Settings, n: int, plan: str) -> None:
+    """Check that a plan leaves a node that can elect again."""
+    live = n - len(settings.dead)
+    if live < 2 and any(map(may_remove_node, parse_joined(plan))):
+        outcome = f"with {live} alive would leave no node; use more --nodes"
+        raise BadInputError(f"--faults: {plan} at n = {n} {outcome}")
 
 
 def limit_problem(fault: Fault) -> str | None:

@@ -40,10 +40,10 @@ class HostsEngine(ProcessesEngine):
     spans_hosts = True
     options = AlgorithmEngine.options  # hosts have only the wall clock
 
-    def check_sizes(self, sizes: Sequence[int]) -> None:
-        if max(sizes) > MAX_NODES:
+    def check_capacity(self, n: int) -> None:
+        if n > MAX_NODES:
             limit = f"hosts runs at most {MAX_NODES}, because each two need a TCP connection"
-            raise BadInputError(f"--nodes: {max(sizes):,} nodes are too many; {limit}")
+            raise BadInputError(f"--nodes: {n:,} nodes are too many; {limit}")
 
     def skip_reason(self, scenario: Scenario) -> str | None:
         if scenario.plan.crash_point is None:

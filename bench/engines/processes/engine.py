@@ -67,13 +67,15 @@ class ProcessesEngine(AlgorithmEngine):
 
     def make_grid(self, options: Options, plans: Sequence[Faults], profile: str) -> Settings:
         grid = super().make_grid(options, plans, profile)
-        for algorithm in grid.algorithms:
-            check_message_types(algorithm)
         return replace(grid, check_clock=False) if grid.clock == Clock.WALL else grid
 
-    def check_sizes(self, sizes: Sequence[int]) -> None:
+    def check_algorithm(self, grid: Settings, n: int, algorithm: str) -> None:
+        super().check_algorithm(grid, n, algorithm)
+        check_message_types(algorithm)
+
+    def check_capacity(self, n: int) -> None:
         with reading("--nodes"):
-            check_limits(max(sizes))
+            check_limits(n)
 
     def usual_delta(self, grid: Settings) -> float:
         return MIN_DELTA

@@ -56,10 +56,10 @@ class SimulateEngine(AlgorithmEngine):
         self.spread = spread
         self.is_local = is_local
 
-    def check_sizes(self, sizes: Sequence[int]) -> None:
-        if max(sizes) > MAX_SIMULATED_NODES:
+    def check_capacity(self, n: int) -> None:
+        if n > MAX_SIMULATED_NODES:
             room = f"a simulation is limited to {MAX_SIMULATED_NODES:,}"
-            raise BadInputError(f"--nodes: {max(sizes):,} nodes are too many; {room}")
+            raise BadInputError(f"--nodes: {n:,} nodes are too many; {room}")
 
     def make_grid(self, options: Options, plans: Sequence[Faults], profile: str) -> Settings:
         if options.get("costs") and not options.get("cores"):

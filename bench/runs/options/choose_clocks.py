@@ -17,8 +17,7 @@ from bench.engines.base.overlay import has_delays
 from bench.errors import BadInputError
 from bench.runs.engine_registry import get_engine, has_clock
 from bench.runs.options.grids import join_grids
-from bench.runs.options.profiles import read_profile
-from bench.runs.parse_options import is_algorithm, parse_clock
+from bench.runs.parse_options import parse_clock
 from bench.runs.plan.divide_grids import drop_repeated_cells, keep_algorithms
 from bench.trial.scenario import is_program
 
@@ -93,23 +92,19 @@ def check_typed_clock(settings: Settings, options: Mapping[str, Any]) -> None:
     measured = [grid for grid in settings.grids if not get_engine(grid.engine).repeatable]
     for grid in measured or settings.grids:
         if not has_clock(grid.engine):
-            raise BadInputError(f"--clock virtual: {explain_engine(grid)}; leave it out")
+            problem = f"it is only for the engine processes, and not for {grid.engine}"
+            raise BadInputError(f"--clock virtual: {problem}; leave it out")
         if reason := explain_wall_clock(grid):
             raise BadInputError(f"--clock virtual: {reason}")
 
 
-def explain_engine(grid: Settings) -> str:
-    return f"it is only for the engine processes, and not for {grid.engine}"
-
-
-def list_clock_notes(asked: Settings, options: Mapping[str, Any], profile: str) -> list[str]:
+def list_clock_notes(asked: Settings, options: Mapping[str, Any]) -> list[str]:
     """Return a line for each way in which times will differ from what the `asked` clock means."""
     notes = list[str | None]()
     if "clock" in options:
         notes += [warn_of_real_time(name) for _, name in list_virtual(asked)]
     else:
         notes += [explain_giving_way(grid, name) for grid, name in list_virtual(asked)]
-        notes += [explain_other_engine(grid, profile) for grid in asked.grids]
     if list_virtual(choose_clocks(asked, options)) and counts_only_cpu_time():
         notes.append(ONLY_CPU_TIME)
     return list(dict.fromkeys(filter(None, notes)))
@@ -119,13 +114,3 @@ def warn_of_real_time(algorithm: str) -> str | None:
     reason = explain_real_time(algorithm)
     wrong = f"warning: the times of {algorithm} may be wrong on the virtual clock"
     return reason and f"{wrong}: {reason}; use set_timer, or --clock wall"
-
-
-def explain_other_engine(grid: Settings, profile: str) -> str | None:
-    """Return why algorithms on several hosts lose their profile's virtual clock, or None."""
-    if has_clock(grid.engine) or get_engine(grid.engine).repeatable:
-        return None
-    is_virtual = profile and read_profile(profile).get("clock") == Clock.VIRTUAL
-    if is_virtual and any(map(is_algorithm, grid.algorithms)):
-        return describe_giving_way("the trials run", explain_engine(grid))
-    return None

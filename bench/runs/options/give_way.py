@@ -1,221 +1,196 @@
-"""Let the links, the δ and the sizes of a profile give way, so that they never contradict a flag.
+"""Let the default links, δ and heartbeats give way, so that they never contradict another option.
 
-Links and δ shrink only if a typed δ or timeout leaves them no room. They do so once for the whole
-run, by its smallest typed value, so that the points of a sweep differ in nothing else.
+Each changes once for the whole run, by the grid that needs it most, so that the points of a sweep
+differ in nothing else. A value from the flags or from the profile never changes.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
-from math import inf, isclose
-from typing import Any, NamedTuple
+from collections.abc import Iterable, Sequence
+from itertools import product
+from math import inf
+from operator import itemgetter
 
-from algorithms.model import Node
-from bench._support.notices import print_note
+from msgspec.structs import replace
+
 from bench.engines.base.interface import Settings
-from bench.engines.base.options import Options, group_parameters, name_owners
-from bench.engines.base.overlay import bound_messages, has_delays
+from bench.engines.base.overlay import bound_any_pair, bound_messages, has_delays, list_overlays
 from bench.errors import BadInputError
-from bench.runs.engine_registry import DEFAULT_ENGINE, get_engine
-from bench.runs.options.link_timing import bound_steady_delays
-from bench.runs.options.measured_values import list_shortened, read_measured
-from bench.runs.options.profiles import GIVES_WAY, Table, without_also
-from bench.runs.options.timeout_room import (
-    MIN_TIMEOUT,
-    USUAL_TIMEOUT,
-    format_down,
-    list_deltas,
-    read_timeout,
-)
-from bench.runs.parse_options import parse_assignments, parse_engine, parse_options
-from bench.runs.plan.parameter_sweep import DETECTOR, expand_sweeps
-from bench.runs.plan.value_sweep import expand_options
-from bench.trial.failure_detector import parse_detector
+from bench.runs.engine_registry import get_engine
+from bench.runs.options.default_conditions import DEFAULT_CONDITIONS
+from bench.runs.options.grids import Draft
+from bench.runs.options.measured_values import shorten_heartbeats
+from bench.runs.options.timeout_room import Room, find_room, format_down, narrowest, read_duration
+from bench.trial.faults.parser import list_steady_delays, parse_joined
 from bench.trial.format_names_and_units import join_names
 from bench.trial.network.latency import seconds
-from bench.trial.parameter_units import durations, max_delta, resolve_units
-from bench.trial.resolve import load_node_classes
+from bench.trial.network.topology import shorten
 
-SPREAD = "spread"
+OVERLAY_LATENCY = "5ms"  # of a link between real processes, if nothing else gives it a delay
+USUAL_DELTA = seconds(DEFAULT_CONDITIONS["delta"])  # at which timeouts are read, if δ is `auto`
+# Of a hop, which the slowest message takes once the links have shrunk: as much as it usually does
+HOP_FRACTION = seconds(DEFAULT_CONDITIONS["latency"]) / USUAL_DELTA
 
-
-class Room(NamedTuple):
-    """What a typed timeout allows, in seconds; infinity where it leaves enough room."""
-
-    hop: float = inf  # the longest hop that suits it
-    delta: float = inf  # the δ that suits it; no δ helps a timeout that is a multiple of δ
-    max_delta: float = inf  # beyond which a parameter refuses its duration
+Fitted = tuple[list[Draft], list[str]]  # with what has changed, in words
 
 
-def shrink_defaults(
-    top: Table, flags: Mapping[str, Any], added: Sequence[str], make: Callable[[Table], Settings]
-) -> Table:
-    """Return the values that replace the `latency` and the `delta` at the top of a profile.
-
-    `make` returns the settings of the run with such values.
-    """
-    if not top.get(GIVES_WAY):
-        return {}
-    shrunk = Table()
-    if get_engine(parse_engine((top | dict(flags)).get("engine", DEFAULT_ENGINE))).spans_hosts:
-        shrunk["latency"] = ""  # a real network has its own delay
-    # A wrong flag is refused later, with its own message
-    with suppress(BadInputError, ValueError):
-        usual_delta = seconds(top.get("delta", ""))
-        deltas = list_deltas(flags)
-        room = _find_room(top, flags, added, min(deltas, default=usual_delta))
-        if "delta" not in flags and room.delta < usual_delta:
-            shrunk["delta"] = _format_time(room.delta)
-            # A timeout that is a multiple of δ has become shorter, too
-            room = _narrowest([room, _find_room(top, flags, added, room.delta)])
-        room = _narrowest([room, *map(Room, deltas)])
-        if room.hop < inf:
-            shrunk |= _fit_links(top, flags, room, make(shrunk))
-    return shrunk
+def fit_defaults(drafts: list[Draft], has_typed_latency: bool) -> Fitted:
+    """Return the drafts with defaults that suit their other options, and a line for each change."""
+    notes = list[str]()
+    if not has_typed_latency:
+        drafts, notes = _delay_overlays(drafts)
+    drafts, shrunk = _shrink_links_and_delta(drafts)
+    drafts, grown = _grow_delta(drafts)
+    drafts, shortened = shorten_heartbeats(drafts)
+    notes += grown
+    if values := [*shrunk, *shortened]:
+        purpose = "to leave room for the shortest δ or timeout"
+        notes.append(f"{purpose}, the whole run has {join_names(values)}")
+    return drafts, notes
 
 
-def _fit_links(top: Table, flags: Mapping[str, Any], room: Room, settings: Settings) -> Table:
-    """Return shorter links, or else a δ that covers them, if a message is too slow for `room`."""
-    delayed = [grid for grid in settings.grids if has_delays(grid)]
+def _gives_way(draft: Draft, option: str) -> bool:
+    """Return whether the `latency` or the `delta` of a draft is a default, and a plain duration."""
+    return option in draft.defaults and read_duration(getattr(draft.grid, option)) is not None
+
+
+def _get_default(drafts: Iterable[Draft], option: str) -> str | None:
+    """Return the `latency` or the `delta` that gives way, or None if no draft has one."""
+    return next((getattr(it.grid, option) for it in drafts if _gives_way(it, option)), None)
+
+
+def _set_default(drafts: Iterable[Draft], option: str, value: str) -> list[Draft]:
+    changed = []
+    for draft in drafts:
+        grid = replace(draft.grid, **{option: value}) if _gives_way(draft, option) else draft.grid
+        changed.append(draft._replace(grid=grid))
+    return changed
+
+
+def _delay_overlays(drafts: list[Draft]) -> Fitted:
+    """Delay bare pipes if they carry an overlay, whose paths would else be as fast as its links."""
+    grids = [draft.grid for draft in drafts]
+    undelayed = [grid for grid in grids if list_overlays(grid) and not grid.link_latency]
+    is_bare = any(not get_engine(grid.engine).takes_latency for grid in undelayed)
+    # A profile may compare delayed links with bare pipes, and a projection starts from those
+    is_meant = any(grid.project or grid.latency or grid.section for grid in grids)
+    if is_meant or not is_bare:
+        return drafts, []
+    delayed = []
+    for draft in drafts:
+        if "latency" in get_engine(draft.grid.engine).options:
+            grid = replace(draft.grid, latency=OVERLAY_LATENCY)
+            delayed.append(draft._replace(grid=grid, defaults=set(draft.defaults) - {"latency"}))
+        else:
+            delayed.append(draft)
+    outcome = f"each link takes {OVERLAY_LATENCY}; --latency sets another delay"
+    return delayed, [f"the graph has no delays, so {outcome}"]
+
+
+def _shrink_links_and_delta(drafts: list[Draft]) -> Fitted:
+    """Shrink δ if a timeout is too short for it, and the links if δ or a timeout is for them."""
+    usual_links = _get_default(drafts, "latency")
+    usual_delta = _get_default(drafts, "delta")
+    room = _find_room(drafts)
+    changes = []
+
+    has_room = usual_delta is None or room.delta >= seconds(usual_delta)
+    if not has_room:
+        # A timeout that is a multiple of δ becomes shorter, too
+        shrunk = _set_default(drafts, "delta", _format_time(room.delta))
+        room = narrowest([room, _find_room(shrunk)])
+
+    if usual_links and room.hop < inf:
+        grids = [it.grid for it in drafts if _has_default_links(it)]
+        if slowest := _find_too_slow(grids, room):
+            link = seconds(usual_links) * HOP_FRACTION * _subtract_faults(grids, room) / slowest
+            drafts = _set_default(drafts, "latency", _format_time(link))
+            changes.append(f"links of {_format_time(link)} (usually {usual_links})")
+
+    if usual_delta and not has_room:
+        delta = room.delta
+        grids = [it.grid for it in drafts if _gives_way(it, "delta") and not _has_default_links(it)]
+        if slowest := _find_too_slow(grids, room):
+            # These links cannot shrink, so δ covers them as far as the timeouts allow
+            delta = min(slowest + room.hop, room.max_delta)
+        if delta < seconds(usual_delta):
+            drafts = _set_default(drafts, "delta", _format_time(delta))
+            changes.append(f"a δ of {_format_time(delta)} (usually {usual_delta})")
+    return drafts, changes
+
+
+def _has_default_links(draft: Draft) -> bool:
+    """Return whether the default delay applies, and not that of a graph."""
+    return _gives_way(draft, "latency") and draft.grid.link_latency == draft.grid.latency
+
+
+def _find_room(drafts: Iterable[Draft]) -> Room:
+    """Return the room that the δ and the timeouts of a run leave for its defaults."""
+    rooms = []
+    for draft in drafts:
+        delta = read_duration(draft.grid.delta)
+        if _gives_way(draft, "delta"):
+            rooms.append(find_room(draft, delta or USUAL_DELTA))
+        elif _gives_way(draft, "latency"):
+            hop = find_room(draft, delta or USUAL_DELTA).hop
+            rooms.append(Room(hop=min(hop, delta or inf)))
+    return narrowest(rooms)
+
+
+def _find_too_slow(grids: Sequence[Settings], room: Room) -> float | None:
+    """Return the bound (s) on the slowest message of some grids, unless it fits into the room."""
+    delayed = list(filter(has_delays, grids))
     slowest = max(map(bound_messages, delayed), default=0.0)
-    # A fault that delays all messages takes its part of a hop first, if that leaves one
-    of_faults = max(map(bound_steady_delays, delayed), default=0.0)
-    hop = room.hop - of_faults if of_faults < room.hop else room.hop
-    if slowest < hop:
-        return {}
-    usual_delta = seconds(top["delta"])
-    if "latency" not in flags and all(it.link_latency == top.get("latency") for it in delayed):
-        link = seconds(top["latency"])
-        # The slowest message then takes the same part of a hop as one link does of the usual δ
-        wanted = hop * link / usual_delta
-        return {"latency": _format_time(link * wanted / slowest)}
-    if "delta" in flags or room.delta >= usual_delta:
-        return {}
-    return {"delta": _format_time(min(slowest + room.hop, room.max_delta, usual_delta))}
+    return slowest if slowest >= _subtract_faults(delayed, room) else None
 
 
-def _find_room(top: Table, flags: Mapping[str, Any], added: Sequence[str], delta: float) -> Room:
-    """Return the room that all typed timeouts leave at this `delta` (s)."""
-    if flags.keys().isdisjoint({"param", "detector"}):
-        return Room()
-    chosen = top | dict(flags)
-    options = parse_options({it: chosen[it] for it in ("algorithms", "detector") if it in chosen})
-    names = [*options.get("algorithms", ()), *added]
-    node_classes = load_node_classes(names)
-    if not node_classes:
-        return Room()
-    typed = name_owners(parse_assignments(flags.get("param", ())), names)
-    own = tuple(it for it in typed if it.owner in (*node_classes, DETECTOR))
-    options = Options({**options, "algorithms": tuple(node_classes), "param": own})
-
-    rooms = list[Room]()
-    for swept in expand_sweeps(options, are_algorithms=True):
-        for name, texts in group_parameters(swept["param"], node_classes).items():
-            rooms += _fit_parameters(node_classes[name], texts, delta)
-        if any(it.model.pulse is None for it in node_classes.values()):
-            rooms += (_fit_detector(it, delta) for it in swept.get("detector", ()))
-    return _narrowest(rooms)
+def _subtract_faults(grids: Sequence[Settings], room: Room) -> float:
+    """Return the part (s) of a hop that is left by a fault which delays all messages, if any is."""
+    of_faults = max(map(_bound_steady_delays, grids), default=0.0)
+    return room.hop - of_faults if of_faults < room.hop else room.hop
 
 
-def _fit_parameters(node_class: type[Node], typed: dict[str, str], delta: float) -> Iterator[Room]:
-    """Yield the room that one combination of an algorithm's typed values leaves."""
-    declared = node_class.parameters
-    limit = max_delta(declared, typed)
-    yield Room(max_delta=limit)
-    for name, duration in durations(declared, typed).items():
-        parameter = declared[name]
-        if 0 < duration < parameter.least * delta:
-            # It then is as many δ as the parameter usually is
-            unit = duration / parameter.parse(parameter.measured or parameter.default)
-            yield Room(unit, unit)
+def _grow_delta(drafts: list[Draft]) -> Fitted:
+    """Lengthen δ if a message may take as long, since timeouts would expire while it is under way.
 
-    def timeout_at(hop: float, texts: dict[str, str]) -> float:
-        return hop * read_timeout(node_class, read_measured(node_class) | texts, hop)
+    The usual δ is added to the slowest message, as it also allows for the time that nodes need.
+    """
+    grids = [draft.grid for draft in drafts if _gives_way(draft, "delta")]
+    if not grids:
+        return drafts, []
+    bounds = [(bound_messages(grid) + _bound_steady_delays(grid), grid) for grid in grids]
+    slowest, grid = max(bounds, key=itemgetter(0))
+    if slowest < seconds(grid.delta):
+        return drafts, []
 
-    possible = min(delta, limit)
-    # Random timers break a tie only if they spread over more than a hop
-    spread = _read_spread(node_class, typed, possible)
-    if 0 < spread < delta:
-        yield Room(spread / USUAL_TIMEOUT)
-    timeout = timeout_at(possible, typed)
-    if timeout < timeout_at(delta, {}):
-        is_duration = isclose(timeout, timeout_at(possible / 2, typed), rel_tol=1e-6)
-        yield _fit_timeout(timeout, delta, is_duration)
+    ways = f"paths of {shorten(grid.topology)}" if grid.routed else f"links of {grid.latency}"
+    if _bound_steady_delays(grid):
+        ways += " with the fault delay"
+    problem = f"{ways} are too slow for a δ of {grid.delta}"
+    delta = f"{1e3 * (slowest + seconds(grid.delta)):.10g}ms"
+    grown = _set_default(drafts, "delta", delta)
+    if not _accepts_parameters(grown):
+        return drafts, [f"{problem}, so timeouts will expire too early"]
+    return grown, [f"{problem}, so δ is {delta}; --delta sets another"]
 
 
-def _read_spread(node_class: type[Node], typed: dict[str, str], delta: float) -> float:
-    """Return the typed range (s) of random election timeouts, as Raft calls it, or infinity."""
-    if SPREAD not in typed or node_class.model.pulse is None:
-        return inf
-    return delta * float(resolve_units(node_class.parameters, typed, delta)[SPREAD])
+def _accepts_parameters(drafts: list[Draft]) -> bool:
+    """Return whether each parameter in real units is long enough for the δ of its grid."""
+    fitted, _ = shorten_heartbeats(drafts)
+    try:
+        for draft in fitted:
+            get_engine(draft.grid.engine).check_parameters(draft.grid)
+    except BadInputError:
+        return False
+    return True
 
 
-def _fit_detector(detector: str, delta: float) -> Room:
-    timing = parse_detector(detector, delta)
-    # A timeout that was not typed follows from δ, and so has room
-    other = parse_detector(detector, 2 * delta)
-    if timing is None or other is None or timing.timeout != other.timeout:
-        return Room()
-    return _fit_timeout(timing.timeout, delta, is_duration=True)
-
-
-def _fit_timeout(timeout: float, delta: float, is_duration: bool) -> Room:
-    if round(timeout / delta, 6) >= MIN_TIMEOUT:
-        return Room()
-    hop = timeout / USUAL_TIMEOUT
-    return Room(hop, hop if is_duration else inf)
-
-
-def _narrowest(rooms: Sequence[Room]) -> Room:
-    return Room(*map(min, zip(Room(), Room(), *rooms, strict=True)))
+def _bound_steady_delays(grid: Settings) -> float:
+    """Return the most (s) that a fault of a grid adds to every message for a whole trial."""
+    bound = 0.0
+    for fault, n in product(grid.faults, grid.nodes):
+        delays = list_steady_delays(parse_joined(fault))
+        bound = max(bound, sum(bound_any_pair(grid, delay, n) for delay in delays))
+    return bound
 
 
 def _format_time(time: float) -> str:
     return f"{format_down(1e3 * time)}ms"
-
-
-def describe_shrinking(
-    top: Table, flags: Mapping[str, Any], shrunk: Table, settings: Settings
-) -> str | None:
-    """Return the line that names each value that gave way, or None if none did."""
-    if not top.get(GIVES_WAY):
-        return None
-    values = []
-    if shrunk.get("latency"):
-        values.append(f"links of {shrunk['latency']} (usually {top['latency']})")
-    if settings.delta == shrunk.get("delta") != top.get("delta"):
-        values.append(f"a δ of {settings.delta} (usually {top['delta']})")
-    given = [*parse_assignments(top.get("param", ())), *parse_assignments(flags.get("param", ()))]
-    values += map(str, list_shortened(settings, given))
-    if not values:
-        return None
-    return f"to leave room for the shortest δ or timeout, the whole run has {join_names(values)}"
-
-
-def drop_impossible_sizes(flagged: Table, make: Callable[[Table], object]) -> Table:
-    """Leave out the sizes of a profile that a flag rules out, as `--dead 3` does 3 nodes.
-
-    A grid that has no possible size stays as it is, and is refused or left out later.
-    """
-    reasons = dict[int, str]()
-
-    def fit(table: Table) -> Table:
-        refused = {}
-        sizes = parse_options(expand_options({"nodes": table.get("nodes", ())})[0])["nodes"]
-        for n in sizes:
-            try:
-                make(table | {"nodes": [n]})
-            except BadInputError as error:
-                refused[n] = str(error).partition("; ")[0]
-        if len(refused) == len(sizes):
-            return table
-        reasons.update(refused)
-        return table | {"nodes": [n for n in sizes if n not in refused]}
-
-    fitted = fit(without_also(flagged))
-    make(fitted)  # or else the sizes are not at fault
-    further = list(map(fit, flagged["also"]))
-    if reasons:
-        sizes = join_names([str(n) for n in sorted(reasons)])
-        problem = reasons[min(reasons)]
-        print_note(f"the run leaves out n = {sizes}: {problem}")
-    return fitted | {"also": further}

@@ -4,62 +4,53 @@ A run stores these values like any other. So replay and reports never ask a clas
 defaults, on which stored runs, baselines and theorems rely, stay the textbook's.
 """
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from math import inf
+from typing import Any
+
+from msgspec.structs import replace
 
 from algorithms.model import Node
 from bench.engines.base.interface import Settings
 from bench.engines.base.options import Assignment, name_owners
-from bench.errors import BadInputError
-from bench.runs.options.profiles import MEASURED_VALUES, Table, without_also
+from bench.runs.options.grids import Draft, Request
+from bench.runs.options.profiles import MEASURED_VALUES
 from bench.runs.options.timeout_room import (
     MIN_TIMEOUT,
     USUAL_TIMEOUT,
     format_down,
-    list_deltas,
+    read_duration,
+    read_measured,
     read_timeout,
 )
 from bench.runs.parse_options import parse_assignments, parse_names
-from bench.runs.plan.parameter_sweep import list_combinations
 from bench.trial.resolve import load_node_classes, parse_parameters
 
 
-def add_measured_values(flagged: Table, typed: Sequence[Assignment]) -> Table:
-    """Return a profile whose grids list the measured values, if they ask for them.
+def add_measured_values(request: Request, flags: Mapping[str, Any]) -> Request:
+    """Return a request that lists the measured values, if it asks for them.
 
     A value that the profile or the user has set stays.
     """
-    further = [_complete_table(table, typed) for table in flagged.get("also", ())]
-    return _complete_table(without_also(flagged), typed) | {"also": further}
-
-
-def _complete_table(table: Table, typed: Sequence[Assignment]) -> Table:
+    table = request.options
     if not table.get(MEASURED_VALUES):
-        return table
+        return request
     names = parse_names(table.get("algorithms", ()))
     given = list(name_owners(parse_assignments(table.get("param", ())), names))
-    typed = name_owners(typed, names)
+    typed = name_owners(parse_assignments(flags.get("param", ())), names)
     added = list[Assignment]()
     for owner, node_class in load_node_classes(names).items():
-        own = [it for it in given if it.owner == owner]
-        measured = {}
         for name, text in read_measured(node_class).items():
-            values = [it for it in own if it.name == name]
+            values = [it for it in given if (it.owner, it.name) == (owner, name)]
             default = Assignment(owner, name, node_class.parameters[name].default)
             if not values:
-                measured[name] = text
+                added.append(Assignment(owner, name, text))
             elif values == [default] and default not in typed:
                 # The profile only restores the default, and a run omits those
                 given.remove(default)
-        measured |= _shorten_heartbeat(node_class, measured, own, list_deltas(table))
-        added += [Assignment(owner, name, text) for name, text in measured.items()]
-    return table | {"param": [*added, *given]}
-
-
-def read_measured(node_class: type[Node]) -> dict[str, str]:
-    """Return the measured values that a class declares or inherits, by parameter."""
-    return {name: it.measured for name, it in node_class.parameters.items() if it.measured}
+    measured = {(it.owner, it.name) for it in added}
+    return request._replace(options=table | {"param": [*added, *given]}, measured=measured)
 
 
 def find_heartbeat(node_class: type[Node]) -> str | None:
@@ -77,38 +68,42 @@ def find_heartbeat(node_class: type[Node]) -> str | None:
     return None
 
 
-def _shorten_heartbeat(
-    node_class: type[Node],
-    measured: Mapping[str, str],
-    own: Sequence[Assignment],
-    deltas: Collection[float | None],
-) -> dict[str, str]:
-    """Return a shorter heartbeat interval, if a timeout leaves the measured one no room."""
-    name = find_heartbeat(node_class)
-    if name is None or name not in measured:
-        return {}
+def shorten_heartbeats(drafts: list[Draft]) -> tuple[list[Draft], list[str]]:
+    """Shorten each measured heartbeat interval that a timeout leaves no room, and name those."""
+    drafts = list(drafts)
+    shortened = []
+    owners = dict.fromkeys(name for draft in drafts for name in draft.grid.algorithms)
+    for owner, node_class in load_node_classes(list(owners)).items():
+        name = find_heartbeat(node_class)
+        if name is None:
+            continue
+        places = []
+        for place, draft in enumerate(drafts):
+            if owner in draft.grid.algorithms and (owner, name) in draft.measured:
+                places.append(place)
+        text = _fit_heartbeat(owner, node_class, name, [drafts[it].grid for it in places])
+        if text == node_class.parameters[name].measured:
+            continue
+        shortened.append(str(Assignment(owner, name, text)))
+        for place in places:
+            grid = drafts[place].grid
+            parameters = grid.parameters | {owner: grid.parameters[owner] | {name: text}}
+            drafts[place] = drafts[place]._replace(grid=replace(grid, parameters=parameters))
+    return drafts, shortened
+
+
+def _fit_heartbeat(owner: str, node_class: type[Node], name: str, grids: Sequence[Settings]) -> str:
+    """Return the measured interval `name`, or a shorter one if a grid's timeout needs it."""
+    measured = read_measured(node_class)[name]
     timeout = inf
     # A wrong value is refused later, with its own message
-    with suppress(BadInputError, ValueError):
-        for texts in list_combinations(own, node_class.parameters):
-            for delta in deltas or [None]:
-                timeout = min(timeout, read_timeout(node_class, {**measured, **texts}, delta))
-    if timeout >= MIN_TIMEOUT * float(measured[name]):
-        return {}
-    return {name: format_down(timeout / USUAL_TIMEOUT)}
-
-
-def list_shortened(settings: Settings, typed: Sequence[Assignment]) -> Iterator[Assignment]:
-    """Yield each measured heartbeat interval that gave way to a timeout."""
-    given = {(it.owner, it.name) for it in name_owners(typed, settings.names)}
-    for owner, node_class in load_node_classes(settings.names).items():
-        name = find_heartbeat(node_class)
-        if name is None or (owner, name) in given:
-            continue
-        texts = (grid.parameters.get(owner, {}).get(name) for grid in settings.grids)
-        for text in dict.fromkeys(filter(None, texts)):
-            if text != node_class.parameters[name].measured:
-                yield Assignment(owner, name, text)
+    with suppress(ValueError):
+        for grid in grids:
+            texts = grid.parameters.get(owner, {}) | {name: measured}
+            timeout = min(timeout, read_timeout(node_class, texts, read_duration(grid.delta)))
+    if timeout >= MIN_TIMEOUT * float(measured):
+        return measured
+    return format_down(timeout / USUAL_TIMEOUT)
 
 
 def collect_measured(settings: Settings) -> dict[str, dict[str, str]]:
@@ -116,14 +111,11 @@ def collect_measured(settings: Settings) -> dict[str, dict[str, str]]:
     collected = dict[str, dict[str, str]]()
     for owner, node_class in load_node_classes(settings.names).items():
         grids = [grid for grid in settings.grids if owner in grid.algorithms]
-        stored = [grid.parameters.get(owner, {}) for grid in grids]
         measured = read_measured(node_class)
-        heartbeat = find_heartbeat(node_class)
-        others = [Assignment(owner, *it) for it in stored[0].items() if it[0] != heartbeat]
-        deltas = list_deltas({"delta": grids[0].delta})
-        measured |= _shorten_heartbeat(node_class, measured, others, deltas)
+        if heartbeat := find_heartbeat(node_class):
+            measured[heartbeat] = _fit_heartbeat(owner, node_class, heartbeat, grids)
         for name, text in sorted(measured.items()):
-            is_used = all(values.get(name) == text for values in stored)
+            is_used = all(grid.parameters.get(owner, {}).get(name) == text for grid in grids)
             if is_used and text != node_class.parameters[name].default:
                 collected.setdefault(owner, {})[name] = text
     return collected

@@ -5,12 +5,14 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
 from bench._support.shell_commands import format_argument
-from bench.run_options import RUN_OPTIONS, Role, name_flag
+from bench.run_options import RUN_OPTIONS, name_flag
 from bench.runs.engine_registry import DEFAULT_ENGINE, get_engine
+from bench.runs.options.combine import choose_profile
+from bench.runs.options.default_conditions import DEFAULT_CONDITIONS
 from bench.runs.options.fault_plans import describe_conflict, describe_inapplicable, list_conflicts
 from bench.runs.options.grids import group_names
-from bench.runs.options.profile_choice import choose_profile
 from bench.runs.options.profiles import (
+    CELL_OPTIONS,
     Table,
     apply_flags,
     is_users_profile,
@@ -25,8 +27,6 @@ from bench.trial.faults.parser import format_joined, parse_faults, parse_joined
 from bench.trial.faults.spec import read_fault
 
 CanRun = Callable[[str], bool]  # whether a fault is possible with the flags of the command
-# The options that give a grid other cells, and not only other trials
-CELL_OPTIONS = [name for name, it in RUN_OPTIONS.items() if it.role in (Role.CELL, Role.CONDITION)]
 NAMED_OPTIONS = ("nodes", "initiators", "faults")  # a line has room for the values of these
 
 
@@ -35,12 +35,12 @@ def list_profile_notes(name: str, flags: Mapping[str, Any], can_run: CanRun) -> 
 
     A user who has typed no profile `name` expects none of its grids.
     """
-    profile = read_profile(choose_profile(flags, name))
+    profile = DEFAULT_CONDITIONS | read_profile(choose_profile(flags, name))
     notes = list(_describe_dropped_grids(profile, flags, can_run)) if name else []
     notes += _describe_kept_values(profile, flags)
     # A built-in profile lists the faults of many targets, and `-a` is meant to choose among them
     if is_users_profile(name) and "faults" not in flags:
-        notes += _describe_unused_faults(apply_flags(profile, flags), flags)
+        notes += _describe_unused_faults(apply_flags(profile, flags, {}), flags)
     return list(dict.fromkeys(notes))
 
 
@@ -126,7 +126,7 @@ def _format_value(value: Any) -> str:
     return ",".join(split_words(value))
 
 
-def _describe_unused_faults(flagged: Table, flags: Mapping[str, Any]) -> Iterator[str]:
+def _describe_unused_faults(flagged: list[Table], flags: Mapping[str, Any]) -> Iterator[str]:
     has_loss = any(it["loss"] for it in expand_options({"loss": flags.get("loss", "")}))
     for faults, kinds in _collect_targets(flagged).items():
         for plan in parse_faults(expand_faults(faults)):
@@ -139,10 +139,10 @@ def _describe_unused_faults(flagged: Table, flags: Mapping[str, Any]) -> Iterato
                     yield f"--loss replaces the profile's {fault}"
 
 
-def _collect_targets(flagged: Table) -> dict[str, set[str]]:
+def _collect_targets(flagged: list[Table]) -> dict[str, set[str]]:
     """Return each list of faults, with the kinds of target of all grids that have it."""
     targets = defaultdict[str, set[str]](set)
-    for table in (flagged, *flagged["also"]):
+    for table in flagged:
         if "faults" in table:
             groups = group_names(parse_names(table["algorithms"]), get_engine(DEFAULT_ENGINE))
             targets[_format_value(table["faults"])].update(kind for _, kind in groups)

@@ -17,6 +17,7 @@ from bench._support.text_files import expand_home, explain_unreadable, read_toml
 from bench.engines.base.interface import PageSection
 from bench.engines.base.options import Assignment, name_owners
 from bench.errors import BadInputError
+from bench.run_options import RUN_OPTIONS, Role
 from bench.runs.parse_options import (
     OPTIONS,
     Option,
@@ -24,10 +25,10 @@ from bench.runs.parse_options import (
     read_algorithms,
     split_words,
 )
-from bench.runs.plan.parameter_sweep import DETECTOR
+from bench.runs.plan.parameter_sweep import DETECTOR, names_detector
 from bench.runs.plan.value_sweep import expand_options
 from bench.trial.algorithm_names import canonical_name, canonical_names
-from bench.trial.failure_detector import Detector
+from bench.trial.failure_detector import DIRECT, Detector
 
 PROFILES = Path(__file__).parents[2] / "profiles"
 
@@ -59,6 +60,8 @@ PROFILE_KEYS = {
     GIVES_WAY: Option(bool, bool, "true"),
 }
 WHOLE_RUN_KEYS = (BRIEF, GIVES_WAY)
+# The options that give a grid other cells, and not only other trials
+CELL_OPTIONS = [name for name, it in RUN_OPTIONS.items() if it.role in (Role.CELL, Role.CONDITION)]
 
 
 # -- reading -------------------------------------------------------------------------------------
@@ -158,32 +161,34 @@ def asks_one_question(flags: Mapping[str, Any]) -> bool:
     return not flags.keys().isdisjoint({"nodes", "faults"})
 
 
-def apply_flags(profile: Table, flags: Mapping[str, Any]) -> Table:
-    """Return a profile in which each flag has replaced its option in every grid."""
+def apply_flags(profile: Table, flags: Mapping[str, Any], defaults: Table) -> list[Table]:
+    """Return the grids of a profile, in each of which a flag has replaced its option.
+
+    They lack the default conditions, which only tell what a flag repeats.
+    """
     top = without_also(profile)
     if asks_one_question(flags) or "engine" in flags:
         top.pop("check_clock", None)
     if flags.get("project"):  # a projection starts from bare pipes, and from one grid
         top = {name: value for name, value in top.items() if name not in ("latency", FEWER_TRIALS)}
 
-    repeated = list_repeated(top, flags)
+    repeated = {name: flags[name] for name in list_repeated(defaults | top, flags)}
     changes = {name: value for name, value in flags.items() if name not in repeated}
     if "trials" in flags:
         changes[FEWER_TRIALS] = {}
     typed = parse_assignments(flags.get("param", ()))
-    has_detector = "detector" in flags or any(it.owner == DETECTOR for it in typed)
-    if has_detector and split_words(flags.get("faults", ())) == ["none"]:
-        changes[FIRST_ELECTION_HEARTBEATS] = True  # no other trial could use that detector
 
     tables: list[Table] = []
     for own in ({}, *select_further(profile, flags).values()):
-        table = top | own
+        table = top | repeated | own
+        if names_detector(typed) and table.get("detector") == f"{DETECTOR}:{DIRECT}":
+            table["detector"] = DETECTOR  # `--param` chooses the kind, as `--detector` would
         stored = _select_parameters(table, changes.get("algorithms"))
         if "loss" in table and "loss" not in changes:
             table[ADDS_LOSS] = True
         table |= changes
         tables.append(table | {"param": _merge_parameters(stored, typed, table)})
-    return tables[0] | {"also": tables[1:]}
+    return [inherit(tables[0], table) for table in tables]
 
 
 def select_further(profile: Table, flags: Mapping[str, Any]) -> dict[int, Table]:
@@ -207,12 +212,18 @@ def _select_parameters(table: Table, algorithms: Any) -> list[Assignment]:
     assignments = parse_assignments(table.get("param", ()))
     if algorithms is None:
         return list(assignments)
-    chosen = read_algorithms(algorithms)
-    owners = canonical_names(chosen)
-    if any(name not in ALGORITHMS or ALGORITHMS[name].model.pulse is None for name in chosen):
-        owners.add(DETECTOR)
+    owners = _list_owners(algorithms)
     own = name_owners(assignments, read_algorithms(table.get("algorithms", ())))
     return [it for it in own if canonical_name(it.owner) in owners]
+
+
+def _list_owners(algorithms: Any) -> set[str]:
+    """Return the canonical names of some algorithms, and that of the detector if one may use it."""
+    names = read_algorithms(algorithms)
+    owners = canonical_names(names)
+    if any(name not in ALGORITHMS or ALGORITHMS[name].model.pulse is None for name in names):
+        owners.add(DETECTOR)
+    return owners
 
 
 def _merge_parameters(
@@ -233,10 +244,11 @@ def inherit(top: Mapping[str, Any], own: Table) -> Table:
     if "param" not in table or table.get("algorithms") == top.get("algorithms"):
         return table
     names = read_algorithms(top.get("algorithms", ()))
-    omitted = set(names) - set(read_algorithms(table["algorithms"]))
+    omitted = _list_owners(names) - _list_owners(table["algorithms"])
     assignments = parse_assignments(table["param"])
     named = zip(assignments, name_owners(assignments, names), strict=True)
-    return table | {"param": [given for given, it in named if it.owner not in omitted]}
+    kept = [given for given, it in named if canonical_name(it.owner) not in omitted]
+    return table | {"param": kept}
 
 
 def select_grid(profile: Table, number: int) -> Table:
@@ -246,9 +258,8 @@ def select_grid(profile: Table, number: int) -> Table:
 
 def split_first_election(table: Table) -> list[Table]:
     """Give the fault `none` a grid of its own, if the profile runs it without heartbeats."""
-    table = dict(table)
     faults = split_words(table.get("faults", "none,leader-crash"))
-    if table.pop(FIRST_ELECTION_HEARTBEATS, True) or "none" not in faults:
+    if table.get(FIRST_ELECTION_HEARTBEATS, True) or "none" not in faults:
         return [table]
     parameters = [it for it in parse_assignments(table.get("param", ())) if it.owner != DETECTOR]
     first = table | {"faults": "none", "detector": Detector.PERFECT, "param": parameters}

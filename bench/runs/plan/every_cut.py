@@ -12,13 +12,15 @@ from bench.trial.faults.spec import read_fault
 CUT_TIMEOUTS = 20  # for which a cut lasts by default, so that a slow recovery has time
 
 
-def list_block_shapes(grid: Settings, n: int, fault: str) -> tuple[str, ...]:
-    """Return the shapes that a grid runs under `cut:every`, and none under any other fault."""
-    if not read_fault(fault).is_every_cut:
-        return ()
-    if problem := _describe_problem(grid, n, fault):
+def list_block_shapes(n: int, fault: str) -> tuple[str, ...]:
+    """Return the shapes of n nodes under `cut:every`, and none under any other fault."""
+    return list_shapes(n) if read_fault(fault).is_every_cut else ()
+
+
+def check_every_cut(grid: Settings, n: int, fault: str) -> None:
+    """Refuse `cut:every` where a grid cannot have it."""
+    if read_fault(fault).is_every_cut and (problem := _describe_problem(grid, n, fault)):
         raise BadInputError(f"--faults: {fault}: {problem}")
-    return list_shapes(n)
 
 
 def _describe_problem(grid: Settings, n: int, fault: str) -> str | None:

@@ -73,7 +73,7 @@ class Schedule(Sequence[Planned]):
         self.total = 0
         for grid in settings.grids:
             for n, fault in product(grid.nodes, grid.faults):
-                shapes = list_block_shapes(grid, n, fault)
+                shapes = list_block_shapes(n, fault)
                 self.shapes.update(enumerate(shapes, len(self.blocks)))
                 for _ in range(len(shapes) or 1):
                     end = self.total + grid.trials * len(grid.algorithms)

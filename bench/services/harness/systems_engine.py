@@ -88,9 +88,6 @@ class SystemsEngine(Engine):
         """Build one grid, for several recipes or for one system."""
         adapters = {name: load_adapter(name) for name in options["algorithms"]}
         parameters = check_assignments(options["param"], adapters)
-        for name in adapters:
-            check_library_settings(name, parameters.get(name, {}))
-        recipes = self.kind_of(options["algorithms"][0]) == "recipes"
 
         def add_duration(plan: Faults) -> Faults:
             fault = format_joined(plan)
@@ -98,14 +95,20 @@ class SystemsEngine(Engine):
             return with_default_duration(plan, f"{max(needed):g}s")
 
         plans = [add_duration(plan) for plan in plans]
-        settings = Settings(**self.read_fields(options, plans, profile), parameters=parameters)
-        for plan in plans:
-            for fault, n in product(plan, sorted(settings.nodes)):
-                check_fault(fault, n, recipes)
-            for fault, name in product(plan, adapters):
-                check_isolation(fault, name)
-            check_final_crashes(plan, min(settings.nodes), recipes)
-        return settings
+        return Settings(**self.read_fields(options, plans, profile), parameters=parameters)
+
+    def check_fault(self, grid: Settings, n: int, fault: str) -> None:
+        plan = parse_joined(fault)
+        recipes = self.kind_of(grid.algorithms[0]) == "recipes"
+        for part in plan:
+            check_fault(part, n, recipes)
+        for part, name in product(plan, grid.algorithms):
+            check_isolation(part, name)
+        check_final_crashes(plan, n, recipes)
+
+    def check_parameters(self, grid: Settings) -> None:
+        for name in grid.algorithms:
+            check_library_settings(name, grid.parameters.get(name, {}))
 
     def make_scenario(  # noqa: PLR0913 (the interface of engines)
         self,

@@ -109,9 +109,9 @@ def test_a_limit_of_its_own_takes_no_grid_from_the_others(added, capsys):
     (added / "lcr.py").write_text(LCR.replace('failures="none",', 'failures="none", max_id=8,'))
     grids = choose_settings({}, "quick").grids
     assert {n for grid in grids if "ring" in grid.algorithms for n in grid.nodes} == {3, 5, 8, 16}
-    assert {n for grid in grids if NAME in grid.algorithms for n in grid.nodes} == {5}
+    assert {n for grid in grids if NAME in grid.algorithms for n in grid.nodes} == {3, 5, 8}
     (line,) = capsys.readouterr().err.splitlines()
-    assert f"{NAME} is left out of some grids" in line
+    assert f"such as {NAME} under none at n = 16" in line
     assert "max_id=8" in line
 
 

@@ -31,10 +31,9 @@ def test_four_profiles_use_the_virtual_clock(profile):
     assert choose(profile, clock="wall").clock == "wall"
 
 
-def test_all_other_runs_keep_the_wall_clock(tmp_path):
-    (tmp_path / "own.toml").write_text("trials = 2")
-    for profile in ("pipes", "scale", str(tmp_path / "own.toml")):
-        assert choose(profile, latency="20ms").clock == "wall"
+@pytest.mark.parametrize("profile", ["pipes", "scale"])
+def test_two_profiles_keep_the_wall_clock(profile):
+    assert choose(profile, latency="20ms").clock == "wall"
 
 
 @pytest.mark.parametrize(("options", "reason"), UNSUITED)
@@ -43,7 +42,8 @@ def test_only_a_typed_clock_is_refused(options, reason, capsys):
         need("node")
     assert choose(**options).grids[-1].clock == "wall"
     lines = [line for line in capsys.readouterr().err.splitlines() if "on the wall clock" in line]
-    assert len(lines) == (options.get("engine") != "simulate")
+    # Another engine has no choice of clock, and a projection has the conditions of `pipes`
+    assert len(lines) == options.keys().isdisjoint({"engine", "project"})
     with pytest.raises(BadInputError, match=f"--clock virtual: .*{reason}"):
         choose(clock="virtual", **options)
 

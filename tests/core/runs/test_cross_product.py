@@ -5,7 +5,7 @@ import pytest
 from algorithms import ALGORITHMS
 from bench.commands.pytest_benchmark_helper import run_cell
 from bench.errors import BadInputError
-from bench.runs.options.settings import apply_profile, choose_settings
+from bench.runs.options.settings import choose_settings, complete_options
 from bench.runs.plan.trial_numbering import Schedule
 
 SIMULATED = {"profile": "pipes", "engine": "simulate", "delta": "50ms", "trials": "1"}
@@ -41,7 +41,7 @@ def test_a_profile_runs_the_grids_that_apply_to_the_named_algorithm() -> None:
 
 
 def test_real_systems_take_the_first_grid_of_a_profile_for_algorithms() -> None:
-    assert apply_profile({"algorithms": "redis-lock"}, "quick").also == ()
+    assert complete_options({"algorithms": "redis-lock"}, "quick").also == ()
 
 
 def test_a_run_of_which_no_cell_applies_is_refused() -> None:

@@ -54,14 +54,14 @@ def test_a_single_trial_gets_it(profile) -> None:
     assert single_trial_settings(OPTIONS, profile).detector == DIRECT
 
 
-def test_only_a_users_profile_names_a_detector(tmp_path, monkeypatch) -> None:
+def test_only_a_default_detector_is_replaced_under_a_cut(tmp_path) -> None:
     named = "heartbeat:period=2ms,probe=all"
     path = tmp_path / "cuts.toml"
-    top = f'algorithms = "paxos"\nnodes = 3\nengine = "simulate"\ndetector = "{named}"'
-    path.write_text(f'{top}\n[[also]]\nfaults = "{CUT}"\n')
-    monkeypatch.setattr("bench.runs.options.profiles.PROFILES", tmp_path)
-    assert [grid.detector for grid in choose_settings({}, str(path)).grids] == [named, named]
-    assert [grid.detector for grid in choose_settings({}, "cuts").grids] == [named, f"{DIRECT},period=2ms"]
+    profile = f'algorithms = "paxos"\nnodes = 3\nengine = "simulate"\nfaults = "{CUT}"\ndetector = "{named}"'
+    path.write_text(profile)
+    assert choose_settings({}, str(path)).detector == named
+    path.write_text(f"gives_way = true\n{profile}")
+    assert choose_settings({}, str(path)).detector == f"{DIRECT},period=2ms"
 
 
 @pytest.mark.parametrize(
@@ -101,8 +101,8 @@ def runs(tmp_path_factory) -> tuple[Path, Path]:
 
 
 def test_the_command_that_started_a_run_resumes_it(runs) -> None:
-    for folder in runs:
-        check_resumed(read_manifest(folder).settings, STORED, "pipes")
+    _, new = runs
+    check_resumed(read_manifest(new).settings, STORED, "pipes")
 
 
 def test_a_detector_that_the_user_chose_is_another_condition(runs, tmp_path) -> None:

@@ -108,7 +108,7 @@ def test_an_overlay_on_real_processes_gets_a_link_delay(tmp_path):
     both = plan(algorithms="flood_max,bully", **options)
     assert {scenario.latency for scenario in both.values()} == {"5ms"}
     assert plan(algorithms="bully", latency="0", **options)["bully"].latency == "0"
-    (tmp_path / "mine.toml").write_text('algorithms = "bully"\nnodes = 4\ntopology = "line"\n')
+    (tmp_path / "mine.toml").write_text('algorithms = "bully"\nnodes = 4\ntopology = "line"\nlatency = ""\n')
     assert plan(str(tmp_path / "mine.toml"))["bully"].latency == "5ms"
 
 

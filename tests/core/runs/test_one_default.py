@@ -12,7 +12,7 @@ from bench.oracle.checked_simulation import replay_command
 from bench.report.narrative.run_metadata import format_repeat
 from bench.run_options import RUN_OPTIONS
 from bench.runs.engine_registry import get_engine
-from bench.runs.options.settings import apply_profile, choose_settings
+from bench.runs.options.settings import choose_settings, complete_options
 from bench.runs.single_trial import bare_trial_settings, single_trial_settings
 from bench.runs.storage.reader import read_manifest, read_rows
 from tests import ROOT
@@ -85,15 +85,15 @@ def test_the_help_shows_what_a_plain_run_has():
 @pytest.mark.parametrize("profile", ["", "default"])
 def test_a_real_system_takes_no_condition_from_the_algorithms_beside_it(profile):
     options = {"nodes": "3", "faults": "leader-crash", "param": ["raft.spread=4"]}
-    alone = apply_profile(options | {"algorithms": "bully,raft"}, profile)
-    mixed = apply_profile(options | {"algorithms": "bully,etcd,raft"}, profile)
-    etcd = apply_profile({"algorithms": "etcd", "nodes": "3", "faults": "leader-crash"}, profile)
+    alone = complete_options(options | {"algorithms": "bully,raft"}, profile)
+    mixed = complete_options(options | {"algorithms": "bully,etcd,raft"}, profile)
+    etcd = complete_options({"algorithms": "etcd", "nodes": "3", "faults": "leader-crash"}, profile)
     assert replace(mixed, also=mixed.also[:-1]) == alone
     assert mixed.also[-1] == etcd
 
 
 def test_a_fault_of_one_kind_leaves_the_other_kind_out():
-    settings = apply_profile({"algorithms": "bully,etcd-lease", "faults": "service-crash"}, "")
+    settings = complete_options({"algorithms": "bully,etcd-lease", "faults": "service-crash"}, "")
     assert (settings.names, settings.profile) == (("etcd-lease",), "systems")
 
 

@@ -4,7 +4,7 @@ import pytest
 
 from bench.runs.options.settings import choose_settings
 
-TOP = 'engine = "simulate"\nalgorithms = ["raft"]\nnodes = [3]\nlatency = "10ms"\n'
+TOP = 'engine = "simulate"\nalgorithms = ["raft"]\nnodes = [3]\nlatency = "10ms"\ndelta = "100ms"\n'
 SLOW_GRID = '[[also]]\nnodes = [4]\n[[also]]\nnodes = [5]\nlatency = "80ms"'
 
 
@@ -49,7 +49,7 @@ def test_a_fault_that_another_overrides_is_named_and_not_stored(choose, earlier,
 
 def test_a_grid_that_keeps_its_own_value_is_named(choose):
     settings, (line,) = choose(SLOW_GRID, latency="10ms")
-    assert [grid.latency for grid in settings.grids] == ["10ms", "10ms", "80ms"]
+    assert {(grid.nodes, grid.latency) for grid in settings.grids} == {((3,), "10ms"), ((4,), "10ms"), ((5,), "80ms")}
     assert '[[also]] number 2 keeps latency = "80ms"' in line
 
 

@@ -6,13 +6,13 @@ import pytest
 
 from algorithms import ALGORITHMS
 from bench.errors import BadInputError
-from bench.runs.options.measured_values import read_measured
+from bench.runs.options.default_conditions import DEFAULT_CONDITIONS
 from bench.runs.options.profiles import PROFILES, read_profile
 from bench.runs.options.settings import choose_settings, make_settings
+from bench.runs.options.timeout_room import read_measured
 from tests import ROOT
 
 LCR = f"{ROOT}/bench/docs/programs/lcr.py:LCR"
-CONDITIONS = ("algorithms", "latency", "delta", "detector", "first_election_heartbeats", "measured_values", "gives_way")
 
 
 def list_cells(flags, profile="default"):
@@ -26,10 +26,9 @@ def list_cells(flags, profile="default"):
     ]
 
 
-@pytest.mark.parametrize("profile", ["quick", "full", "faults"])
-def test_all_profiles_of_algorithms_have_the_same_conditions(profile):
-    default, other = read_profile("default"), read_profile(profile)
-    assert {key: other[key] for key in CONDITIONS} == {key: default[key] for key in CONDITIONS}
+@pytest.mark.parametrize("profile", ["default", "quick", "full", "faults"])
+def test_four_profiles_have_the_default_conditions(profile):
+    assert read_profile(profile).keys().isdisjoint(DEFAULT_CONDITIONS)
 
 
 def test_a_grid_with_its_own_parameters_has_the_other_measured_values_too():
@@ -72,7 +71,7 @@ def test_the_default_profile_cuts_those_that_handle_failures_themselves(flags):
 def test_a_further_grid_ignores_only_the_parameters_of_the_algorithms_that_it_omits(tmp_path):
     path = tmp_path / "mine.toml"
     top = 'algorithms = ["bully", "raft"]\nnodes = [3]\nparam = ["bully.suspects=skip", "raft.pre_vote=on"]\n'
-    further = '[[also]]\nalgorithms = ["raft"]\nnodes = [4]\n'
+    further = '[[also]]\nmeasured_values = false\nalgorithms = ["raft"]\nnodes = [4]\n'
     path.write_text(top + further)
     assert choose_settings({}, str(path)).grids[-1].parameters == {"raft": {"pre_vote": "on"}}
     path.write_text(top + further + 'param = ["omega.timeout=5"]\n')
@@ -102,7 +101,7 @@ def test_fewer_trials_must_name_an_algorithm(tmp_path):
 @pytest.mark.parametrize("flags", [{"detector": "perfect"}, {"ids": "worst"}])
 def test_a_further_grid_that_a_flag_makes_impossible_is_left_out(capsys, flags):
     assert 0 < len(list_cells(flags, "quick")) < len(list_cells({}, "quick"))
-    assert "a grid of the profile is left out" in capsys.readouterr().err
+    assert "the run leaves out partition:leader-alone,for=1s and 1 other fault" in capsys.readouterr().err
 
 
 def test_a_further_grid_that_is_impossible_by_itself_is_refused(tmp_path):
@@ -120,7 +119,7 @@ def test_links_that_are_slower_than_the_profiles_delta_get_a_warning(capsys, lat
 
 @pytest.mark.parametrize("profile", ["quick", "default", "full", "faults"])
 def test_profiles_are_good_settings(profile: str) -> None:
-    settings = make_settings(read_profile(profile), profile)
+    settings = make_settings(DEFAULT_CONDITIONS | read_profile(profile), profile)
     assert {"bully", "ring", "lamport", "chang_roberts", "randomized", "raft"} <= set(settings.names)
     with pytest.raises(BadInputError):
         make_settings(read_profile(profile) | {"nodes": "0"}, profile)

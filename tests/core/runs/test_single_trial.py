@@ -27,7 +27,7 @@ def test_a_keyword_overrides_only_its_own_value():
 def test_trace_shows_the_only_cell_of_a_profile(tmp_path):
     profile = tmp_path / "mine.toml"
     profile.write_text('engine = "simulate"\nnodes = [3]\nfaults = "leader-crash"\n[[also]]\nnodes = [4]')
-    typed = succeed("trace", "--profile", "pipes", "-a", "bully", "-e", "simulate", "-n", "3", "-f", "leader-crash")
+    typed = succeed("trace", "-a", "bully", "-e", "simulate", "-n", "3", "-f", "leader-crash")
     assert succeed("trace", "-a", "bully", "--profile", str(profile)).stdout == typed.stdout
 
 

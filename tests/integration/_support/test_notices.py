@@ -6,7 +6,7 @@ from collections import Counter
 import pytest
 
 from bench._support import notices
-from bench._support.notices import discarding_notes, print_each_once, print_note
+from bench._support.notices import print_each_once, print_note
 from bench.errors import ElectionBenchWarning
 from tests.helpers.commands import run_command
 
@@ -30,15 +30,6 @@ def test_equal_texts_are_printed_once_wherever_they_come_from(foreign, capsys):
         print_note("another")
     assert capsys.readouterr().err == "election-bench: ours\nelection-bench: another\n"
     assert foreign == ["of a library"]
-
-
-@pytest.mark.usefixtures("foreign")
-def test_a_discarded_note_is_still_printed_later(capsys):
-    with discarding_notes():
-        print_note("early")
-        print_note("never")
-    print_note("early")
-    assert capsys.readouterr().err == "election-bench: early\n"
 
 
 def test_a_program_gets_its_notes_in_each_call(monkeypatch, capsys):

@@ -25,8 +25,8 @@ from bench.report.data.results import Results
 from bench.report.table.cells import Cell
 from bench.report.table.findings import list_findings
 from bench.report.table.sheets import list_sheets
+from bench.runs.options.default_conditions import DEFAULT_CONDITIONS
 from bench.runs.options.grids import join_grids
-from bench.runs.options.profiles import read_profile
 from bench.runs.options.settings import choose_settings
 from bench.runs.start_or_resume import start_run
 from bench.runs.sweep import sweep
@@ -184,7 +184,7 @@ def vary_matrix() -> tuple[str, bool]:
     rows = []
     all_hold = True
     for fault in list_faults():
-        own, holds = vary_fault(fault, read_profile("default")["detector"])
+        own, holds = vary_fault(fault, DEFAULT_CONDITIONS["detector"])
         rows += own
         all_hold &= holds
     return format_changes(rows), all_hold

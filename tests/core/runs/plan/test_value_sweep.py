@@ -4,7 +4,7 @@ import pytest
 
 from bench.errors import BadInputError
 from bench.runs.options.profiles import read_profile
-from bench.runs.options.settings import apply_profile
+from bench.runs.options.settings import complete_options
 from bench.runs.options.stored_settings import check_resumed
 from bench.runs.plan.value_sweep import expand_faults
 from bench.runs.single_trial import single_trial_settings
@@ -42,7 +42,7 @@ def test_a_fault_is_repeated_for_each_value(short, long):
     ],
 )
 def test_each_value_gets_a_grid_and_the_run_resumes(option, text, field, values):
-    settings = apply_profile(SMALL | {option: text}, "pipes")
+    settings = complete_options(SMALL | {option: text}, "pipes")
     assert [getattr(grid, field) for grid in settings.grids] == values
     check_resumed(settings, {}, None)
 
@@ -60,7 +60,7 @@ def test_each_value_gets_a_grid_and_the_run_resumes(option, text, field, values)
 )
 def test_a_bad_sweep_is_refused(option, text, reason):
     with pytest.raises(BadInputError, match=f"^--{option}: .*{reason}"):
-        apply_profile(SMALL | {option: text}, "pipes")
+        complete_options(SMALL | {option: text}, "pipes")
 
 
 def test_a_single_trial_takes_no_sweep():
@@ -69,4 +69,4 @@ def test_a_single_trial_takes_no_sweep():
 
 
 def test_a_size_keeps_all_algorithms_of_the_profile():
-    assert list(apply_profile({"nodes": "4"}, "").algorithms) == read_profile("default")["algorithms"]
+    assert list(complete_options({"nodes": "4"}, "").algorithms) == read_profile("default")["algorithms"]
