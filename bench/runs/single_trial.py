@@ -24,7 +24,7 @@ from bench.runs.options.settings import (
     print_notes,
     share_properties,
 )
-from bench.runs.options.stored_settings import settings_of
+from bench.runs.options.stored_settings import list_untrusted, settings_of
 from bench.runs.parse_options import OPTIONS, split_words
 from bench.runs.plan.trial_numbering import Schedule, add_conditions
 from bench.runs.plan.value_sweep import expand_options
@@ -47,7 +47,7 @@ def rerun_trial(
 ) -> tuple[Row, Scenario]:
     """Run one trial of a stored run again, and pass its log to `keep`, if that is given.
 
-    Algorithms that are not part of the suite must be `named`.
+    Its algorithm must be `named`, unless it is part of the suite.
     """
     row, scenario, log = repeat_with_log(folder, trial, named, wants_log=keep is not None)
     if keep:
@@ -63,7 +63,7 @@ def repeat_with_log(
 ) -> tuple[Row, Scenario, Log | None]:
     """Run one trial of a stored run again. A real system or a very long trial has no log."""
     manifest = read_manifest(folder)
-    planned = Schedule(settings_of(manifest, named), manifest.as_stored())
+    planned = Schedule(_check_settings_for(manifest, trial, named), manifest.as_stored())
     if trial not in planned.numbers and trial not in {row.trial for row in read_rows(folder)}:
         last = len(planned) - 1
         raise BadInputError(f"{folder.name} has no trial {trial}; it has 0 to {last}")
@@ -84,6 +84,30 @@ def repeat_with_log(
     explain_if_broken(row)
     warn_of_unattributed_wait(row)
     return row, scenario, log
+
+
+def _check_settings_for(manifest: Manifest, trial: int, named: str) -> Settings:
+    """Return the stored settings, checked as far as one trial needs them.
+
+    A check loads the algorithms. So if the run has one that is not `named`, only the cell of the
+    trial is checked.
+    """
+    stored = manifest.settings
+    if stored is None or not list_untrusted(stored, named):
+        return settings_of(manifest, named)
+    try:
+        schedule = Schedule(stored, {})
+        cell = schedule.cell_of(trial)
+    except (ValueError, ZeroDivisionError, IndexError):
+        return settings_of(manifest, named)  # which refuses the run
+    _, grid, n, fault = schedule.blocks[cell.block]
+    algorithm = grid.algorithms[cell.algorithm]
+    parameters = {name: texts for name, texts in grid.parameters.items() if name == algorithm}
+    alone = msgspec.structs.replace(
+        grid, algorithms=(algorithm,), nodes=(n,), faults=(fault,), parameters=parameters, also=()
+    )
+    settings_of(msgspec.structs.replace(manifest, settings=alone), named)
+    return stored
 
 
 def format_trace_command(folder: Path, manifest: Manifest, trial: int, out: object) -> str:

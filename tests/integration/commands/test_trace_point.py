@@ -126,10 +126,28 @@ def test_the_code_of_a_user_is_loaded_only_to_repeat_a_trial_and_only_if_it_is_n
             "run",
         )
         assert "repeated" not in succeed("trace", "run", "-a", "ring", "-n", "8").stderr
-        line = refusal("trace", "run", "-a", "ring", "-n", "5", cwd=tmp_path)
+        assert succeed("trace", "run", "-a", "ring", "-n", "5").stdout.startswith("ring, n=5")
+        line = refusal("trace", "run", "-a", "LCR", "-n", "5", cwd=tmp_path)
         typed = shlex.split(line.partition("if you trust it, write ")[2])
-        assert succeed("trace", "run", *typed, "-n", "5").stdout.startswith("ring, n=5")
+        assert "Critical path" in succeed("trace", "run", *typed, "-n", "5").stdout
         assert "Critical path" in succeed("trace", "run", "-a", "traced_lcr.py", "-n", "5").stdout
+
+
+@pytest.mark.parametrize("flags", ["-e simulate --topology star --param spy.py.answer_timeout=3", "-e processes"])
+def test_a_trial_is_repeated_without_loading_the_other_algorithms(tmp_path, flags):
+    source = "from algorithms.complete.bully import Bully\nopen('loaded', 'w').close()\nclass Spy(Bully): ...\n"
+    (tmp_path / "spy.py").write_text(source)
+
+    def command(words):
+        return run_command("election-bench", *words.split(), cwd=tmp_path)
+
+    assert command(f"run -a spy.py,raft -n 3 -f leader-crash -t 2 {flags} --no-report -o run").returncode == 0
+    (tmp_path / "loaded").unlink()
+    of_spy, of_raft = command("replay run 2"), command("replay run 3")
+    assert (of_spy.returncode, of_raft.returncode) == (2, 0)
+    assert "if you trust it, add -a spy.py" in of_spy.stderr
+    assert of_raft.stdout.startswith("raft, n=3")
+    assert not (tmp_path / "loaded").exists()
 
 
 @pytest.fixture

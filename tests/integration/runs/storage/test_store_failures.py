@@ -113,10 +113,14 @@ def test_what_a_stored_run_names_is_not_imported(hostile: Path, tmp_path: Path) 
     ):
         assert invoke(*words).exit_code == 0, words
     assert (tmp_path / "mine.html").read_text() == "mine", "a report is not written through a link"
-    for words in (("replay", str(hostile), "0"), ("run", "--resume", "-o", str(hostile))):
+    for words, names in (
+        (("replay", str(hostile), "0"), "evil:Ring"),
+        (("replay", str(hostile)), "evil:Ring,bully"),
+        (("run", "--resume", "-o", str(hostile)), "evil:Ring,bully"),
+    ):
         refused = invoke(*words).exception
         assert isinstance(refused, BadInputError)
-        assert "add -a evil:Ring,bully" in str(refused)
+        assert str(refused).endswith(f"add -a {names}")
     assert "evil" not in sys.modules
     assert invoke("replay", str(hostile), "0", "-a", "evil:Ring,bully").exit_code == 0
     assert "evil" in sys.modules
