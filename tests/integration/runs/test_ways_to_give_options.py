@@ -33,11 +33,11 @@ def read_cells(folder):
 def test_flags_a_profile_and_keywords_give_the_same_trials(case, tmp_path):
     options = BASE | case
     flags = [f"{name_flag(name)}={value}" for name, value in options.items()]
-    succeed("run", "--profile", "pipes", *flags, "--no-report", "-o", str(tmp_path / "flags"))
+    succeed("run", *flags, "--no-report", "-o", str(tmp_path / "flags"))
     profile = tmp_path / "mine.toml"
     profile.write_text("".join(f"{name} = {json.dumps(value)}\n" for name, value in options.items()))
     succeed("run", "--profile", str(profile), "--no-report", "-o", str(tmp_path / "profile"))
-    api.run(profile="pipes", **options, out=tmp_path / "keywords")
+    api.run(**options, out=tmp_path / "keywords")
 
     expected = read_cells(tmp_path / "flags")
     assert expected
