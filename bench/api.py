@@ -4,11 +4,10 @@
 long as a small run.
 """
 
-import random
 import shlex
 import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
-from contextlib import closing, contextmanager
+from contextlib import closing
 from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Never
@@ -38,7 +37,6 @@ from bench.runs.unattributed_waits import settle_clocks
 from bench.services import probe_program
 from bench.trial.loader.name_classes import name_class
 from bench.trial.python_caller import loading_anew
-from bench.trial.resolve import SHARED_RNGS
 from bench.trial.row import Trial
 from bench.trial.undeclared_knowledge import warn_of_undeclared
 
@@ -114,22 +112,6 @@ def _list_values(value: Any) -> list[Any]:
     return [value] if is_one else list(value)
 
 
-@contextmanager
-def preserve_global_rng(algorithms: Iterable[str]) -> Iterator[None]:
-    """Restore the global RNGs of Python and NumPy afterwards, if an algorithm uses them."""
-    # Leave them alone if possible: other threads may draw from them meanwhile
-    if SHARED_RNGS.keys().isdisjoint(algorithms):
-        yield
-        return
-    of_python = random.getstate()
-    of_numpy = np.random.get_state()
-    try:
-        yield
-    finally:
-        random.setstate(of_python)
-        np.random.set_state(of_numpy)
-
-
 def run(  # noqa: PLR0913 (the options of the command)
     *,
     algorithms: str | type | Iterable[str | type] | None = None,
@@ -194,7 +176,7 @@ def run(  # noqa: PLR0913 (the options of the command)
     with loading_anew(_list_classes(given["algorithms"])):
         settings = settle_clocks(choose_settings(words | added, profile), words)
         started = start_run(settings, expand_home(str(out)), call)
-        with closing(started), preserve_global_rng(settings.names):
+        with closing(started):
             finished = sweep(started, settings, lambda missing: None, None, budget)
             failed = {it.algorithm for _, it in finished if isinstance(it, Trial) and it.is_broken}
             for name in sorted(failed):

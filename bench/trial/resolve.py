@@ -22,7 +22,7 @@ from bench.trial.loader.origin import Origin, find_origin, is_built_in, origins
 from bench.trial.loader.user_classes import check_source, forget_changed, load_class
 from bench.trial.properties import check_column
 
-# What a user's algorithm draws from beside `rng`, such as `random`; by the name of the algorithm
+# The RNGs besides `rng` that a user's code names, such as `random`; by the name of the algorithm
 SHARED_RNGS: dict[str, list[Any]] = {}
 # The names of users' algorithms in whose messages a tuple or a set could arrive as a list
 LOOSELY_TYPED = set[str]()
@@ -167,14 +167,19 @@ def prepare_class(name: str) -> type[Node]:
     from bench.trial.guards.detect_nondeterminism import check_determinism  # most runs need none
     from bench.trial.guards.forbid_shared_state import isolate_nodes
     from bench.trial.guards.message_copy import has_undeclared_parts
+    from bench.trial.guards.redirect_rngs import draw_from_own_rng
+    from bench.trial.guards.seed_rngs import load_numpy_random
 
     check_pulse(name, found)
     for declared in declared_properties(found):
         check_column(declared)
     isolate_nodes(found)
+    if name in origins:
+        load_numpy_random(origins[name].files)
     rngs = check_determinism(found)
     if rngs:
         SHARED_RNGS[name] = rngs
+        draw_from_own_rng(found, rngs)
     if any(map(has_undeclared_parts, filter(None, (*found.messages, found.record)))):
         LOOSELY_TYPED.add(name)
     return found

@@ -20,6 +20,7 @@ import msgspec
 from algorithms import ALGORITHMS
 from algorithms.model import Id, Model, Node
 from bench._support.plural import pluralize
+from bench.trial.guards.redirect_rngs import is_redirectable
 from bench.trial.resolve import is_program
 from bench.trial.scenario import allows_recovery, handles_recovery
 from bench.verify.describe_search_limits import (
@@ -29,7 +30,7 @@ from bench.verify.describe_search_limits import (
 )
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.assumptions import HANDOVER_EPOCHS, late_epochs
-from bench.verify.explorer.model.random_choices import is_redirectable, tried_values
+from bench.verify.explorer.model.random_choices import tried_values
 from bench.verify.explorer.model.states import SEEDED_DELAY, SHORTEST_DELAY
 from bench.verify.explorer.symmetry import Bisimulation
 from bench.verify.options import (
@@ -379,7 +380,13 @@ def find_hash_dependence(_options: VerifyOptions, system: StateSpace) -> str | N
 
 def find_foreign_rng(_options: VerifyOptions, system: StateSpace) -> str | None:
     """Describe why the search cannot choose the nodes' random numbers, or return None."""
-    if all(map(is_redirectable, system.randomness.shared_rngs)):
+    algorithm = system.scenario.algorithm
+    if algorithm in ALGORITHMS or is_program(algorithm):
+        return None
+    from bench.verify.purity import has_hidden_draws  # late, as above
+
+    is_redirected = all(map(is_redirectable, system.randomness.shared_rngs))
+    if is_redirected and not has_hidden_draws(algorithm):
         return None
     return "it draws random numbers that no search can choose; draw from self.rng"
 

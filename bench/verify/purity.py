@@ -4,7 +4,8 @@ import copy
 import io
 import os
 import pickle
-from collections.abc import Callable, Sequence
+import random
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from hashlib import blake2b
@@ -13,6 +14,7 @@ from typing import Any
 from algorithms.model import Node
 from bench._support.host.fresh_interpreter import SpawnedProcess, discard_output
 from bench._support.host.worker_pool import worker_main
+from bench.engines.base.node_factory import seed_process
 from bench.oracle.checked_simulation import (
     RUNAWAY_EVENTS,
     CheckedSimulation,
@@ -23,10 +25,9 @@ from bench.oracle.checked_simulation import (
 from bench.oracle.random_scenarios import draw_scenarios
 from bench.oracle.theorem_check import Runner, measure_trial
 from bench.trial.execution_record import Execution
-from bench.trial.guards.detect_nondeterminism import seed_rngs
 from bench.trial.guards.forbid_shared_state import SHARED_STATE_HINT
+from bench.trial.guards.seed_rngs import draw_from_global_rngs, seed_global_rngs
 from bench.trial.loader.tracebacks import name_error
-from bench.trial.resolve import SHARED_RNGS, find_algorithm
 from bench.trial.scenario import Scenario
 
 CONTAINERS = (list, dict, set)
@@ -62,17 +63,17 @@ def run_probed(scenario: Scenario, take: Callable[..., Any]) -> tuple[list[Node]
 # -- purity --------------------------------------------------------------------------------------
 
 
-def handle_twice(probe: NodeProbe, event: str, *arguments: Any, rngs: Sequence[Any] = ()) -> Any:
+def handle_twice(probe: NodeProbe, event: str, *arguments: Any) -> Any:
     """Let a copy of the node handle each event after it, and compare.
 
-    Both draw the same numbers from the shared `rngs`, and each gets its own copy of a message.
+    Both draw the same numbers from the global RNGs, and each gets its own copy of a message.
     """
     twin = copy.deepcopy(probe.node)
     copies = copy.deepcopy(arguments)
-    seed = str([rng.random() for rng in rngs])
-    seed_rngs(rngs, seed)
+    seed = str(random.random())
+    seed_global_rngs(seed)
     result = getattr(probe.node, event)(*arguments)
-    seed_rngs(rngs, seed)
+    seed_global_rngs(seed)
     getattr(twin, event)(*copies)
     for what in COMPARED:
         ours = getattr(probe.node, what)
@@ -84,11 +85,9 @@ def handle_twice(probe: NodeProbe, event: str, *arguments: Any, rngs: Sequence[A
 
 def check_purity(algorithm: str, engine: Runner) -> None:
     """Check that handlers are functions of state and event, and nodes share no state."""
-    find_algorithm(algorithm)  # which finds its shared RNGs
-    take = partial(handle_twice, rngs=SHARED_RNGS.get(algorithm, ()))
     for scenario in draw_scenarios(algorithm, 20, 1, "simulate", faults=("none",), alive=2):
         with blame_algorithm(scenario, "simulate"):
-            nodes, _ = run_probed(scenario, take)
+            nodes, _ = run_probed(scenario, handle_twice)
         one, other = nodes[:2]
         for name, value in vars(one).items():
             is_own = isinstance(value, CONTAINERS) and name not in GIVEN_BY_ENGINE
@@ -139,6 +138,18 @@ def check_pickling(algorithm: str, engine: Runner) -> None:
 
 
 # -- determinism ---------------------------------------------------------------------------------
+
+
+def has_hidden_draws(algorithm: str) -> bool:
+    """Return whether one of ten trials advances a global RNG, as a call of a library may."""
+    for scenario in draw_scenarios(algorithm, 10, 3, "simulate"):
+        seed_process(scenario)
+        untouched = draw_from_global_rngs()
+        with suppress(Exception):  # other checks report a trial that fails
+            CheckedSimulation(scenario).run()
+        if draw_from_global_rngs() != untouched:
+            return True
+    return False
 
 
 def fingerprint(algorithm: str) -> str:

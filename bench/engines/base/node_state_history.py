@@ -24,7 +24,7 @@ from algorithms.model import (
     SetTimer,
 )
 from algorithms.reelection import Reelection
-from bench.engines.base.node_factory import node_maker
+from bench.engines.base.node_factory import node_maker, seed_process
 from bench.trial.events import Event, Log, State
 from bench.trial.execution_record import EventKind, name_kinds
 from bench.trial.failure_detector import Heartbeat, Suspicion
@@ -104,6 +104,7 @@ class StateReplayer:
     def __init__(self, log: Log) -> None:
         self.events = log.events
         self.scenario = log.scenario
+        seed_process(self.scenario)
         self.make = node_maker(self.scenario)
         names = name_kinds(self.scenario.node_class)
         self.detector_kinds = {names[kind]: kind for kind in (Heartbeat, Suspicion)}

@@ -6,6 +6,7 @@ names the option to change.
 
 import math
 from collections.abc import Collection, Sequence
+from inspect import unwrap
 from types import FunctionType
 
 from msgspec.structs import replace
@@ -282,6 +283,6 @@ def uses_stable_storage(node_class: type[Node]) -> bool:
         if its_class is Node:
             break
         for value in vars(its_class).values():
-            if isinstance(value, FunctionType) and "save" in value.__code__.co_names:
+            if isinstance(value, FunctionType) and "save" in unwrap(value).__code__.co_names:
                 return True
     return False

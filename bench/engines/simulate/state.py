@@ -10,7 +10,7 @@ import msgspec
 
 from algorithms.model import Effect, Message, Node, Periodic, Position
 from bench.engines.base.handler_errors import make_node
-from bench.engines.base.node_factory import node_maker
+from bench.engines.base.node_factory import node_maker, seed_process
 from bench.trial.execution_record import Execution, Monitor, classify, kinds_of
 from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.faults.plan import Plan
@@ -105,6 +105,7 @@ class SimulationState:
         self.node_class = scenario.node_class
         steady = scenario.steady
         self.plan = Plan() if steady else scenario.plan
+        seed_process(scenario)
         self.make = node_maker(scenario, steady, fast_class)
         self.nodes: list[Node | None] = [None] * scenario.n
         self.effects: list[Effect] = []

@@ -10,7 +10,7 @@ import msgspec
 
 from algorithms.model import Message, SetTimer
 from bench.engines.base.handler_errors import HANDLER_ERRORS
-from bench.engines.base.node_factory import node_maker
+from bench.engines.base.node_factory import node_maker, seed_process
 from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc import shared_memory as shm
@@ -149,6 +149,7 @@ class Worker(SuspectingLoop):
         """Create the instance of the algorithm for this trial and incarnation."""
         with suppress(AttributeError):
             del self.node  # first, or the peak RSS would hold two nodes
+        seed_process(self.scenario, f"{self.position}/{self.incarnation}")
         make_node = node_maker(self.scenario, self.scenario.steady)
         self.node = make_node(self.position, self.incarnation)
 

@@ -29,6 +29,7 @@ from bench.engines.base.node_factory import node_maker
 from bench.errors import HandlerTimeoutError
 from bench.trial.execution_record import EventKind, kinds_of
 from bench.trial.guards.handler_timeout import watch_handlers
+from bench.trial.guards.redirect_rngs import RedirectedRandom
 from bench.verify.explorer.model.assumptions import Rules
 from bench.verify.explorer.model.canonical_form import freeze
 from bench.verify.explorer.model.node_copy import copy_node
@@ -36,7 +37,6 @@ from bench.verify.explorer.model.random_choices import (
     MAX_SEEDED_DRAWS,
     DrawScript,
     Randomness,
-    RedirectedRandom,
     ScriptedRandom,
     scripted_draws,
 )

@@ -1,16 +1,14 @@
 """Turn random draws into nondeterministic choices of the search."""
 
 import random
-import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from types import BuiltinFunctionType, ModuleType
 from typing import Any, ClassVar
 
 import msgspec
 
 from algorithms.model import Node
-from bench.trial.guards.forbid_shared_state import list_own_classes
+from bench.trial.guards.redirect_rngs import end_redirection, redirect
 from bench.trial.resolve import SHARED_RNGS
 from bench.verify.explorer.model.assumptions import Rules
 from bench.verify.explorer.model.states import Draws, LocalInput
@@ -139,78 +137,20 @@ class ScriptedRandom(random.Random):
         return self.choose(n) if n > 1 else 0
 
 
-# -- RNGs that nodes use besides `rng` -----------------------------------------------------------
-
-
-class RedirectedRandom(random.Random):
-    """A shared RNG, such as that of module `random`, redirected to the running node's own."""
-
-    running: ClassVar[ScriptedRandom]  # of the node that handles an event
-
-    def random(self) -> float:
-        return self.running.random()
-
-    def getrandbits(self, k: int, /) -> int:
-        return self.running.getrandbits(k)
-
-    def _randbelow(self, n: int) -> int:
-        return self.running._randbelow(n)
-
-    def seed(self, *_: Any) -> None:
-        """Ignore the seed that an engine sets for a new node, which has its own RNG here."""
-
-
-def is_redirectable(rng: Any) -> bool:
-    """Return whether draws from this RNG can be redirected to each node's own."""
-    return type(rng) in (random.Random, RedirectedRandom)
-
-
-def draw_fraction() -> float:
-    """Call `random.random`, looking it up anew so that redirection applies."""
-    return random.random()
-
-
-def draw_bits(k: int) -> int:
-    """Call `random.getrandbits`, looking it up anew so that redirection applies."""
-    return random.getrandbits(k)
-
-
-def patch_imported_functions(module: ModuleType) -> None:
-    """Make redirection apply in a module that imported these two functions by name."""
-    lookups: dict[Any, Any] = {random.random: draw_fraction, random.getrandbits: draw_bits}
-    for name, value in list(vars(module).items()):
-        if isinstance(value, BuiltinFunctionType) and value in lookups:
-            setattr(module, name, lookups[value])
-
-
-@contextmanager
-def redirecting(shared: Sequence[Any]) -> Iterator[None]:
-    """Redirect draws from shared RNGs to the running node's own."""
-    redirected = [rng for rng in shared if is_redirectable(rng)]
-    # These two functions of the module are written in C, and ignore a change of class
-    usual = random.random, random.getrandbits
-    for rng in redirected:
-        rng.__class__ = RedirectedRandom
-        if rng is random._inst:
-            random.random, random.getrandbits = rng.random, rng.getrandbits
-    try:
-        yield
-    finally:
-        random.random, random.getrandbits = usual
-        for rng in redirected:
-            rng.__class__ = random.Random
-
-
 @contextmanager
 def scripted_draws(script: DrawScript, shared: Sequence[Any] = ()) -> Iterator[DrawScript]:
-    """Make all nodes draw from a `ScriptedRandom` that follows the script."""
+    """Make all nodes draw from a `ScriptedRandom` that follows the script.
+
+    Draws from the `shared` RNGs go to `RedirectedRandom.running`, which the caller sets.
+    """
     usual = Node.chance
     Node.chance = ScriptedRandom
     ScriptedRandom.script = script
+    redirect(shared)
     try:
-        with redirecting(shared):
-            yield script
+        yield script
     finally:
+        end_redirection(shared)
         Node.chance = usual
 
 
@@ -234,9 +174,6 @@ class Randomness:
         self.substitute: Callable[[int, int], int] | None = None
         # RNGs that nodes use besides `rng`
         self.shared_rngs = SHARED_RNGS.get(rules.scenario.algorithm, ())
-        if self.shared_rngs:
-            for kind in list_own_classes(rules.node_class):
-                patch_imported_functions(sys.modules[kind.__module__])
 
     def make_script(self, given: Draws = (), rng: random.Random | None = None) -> DrawScript:
         """Return a script in which nodes first draw the `given` values."""
