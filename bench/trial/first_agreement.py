@@ -1,4 +1,4 @@
-"""Find where a first election ends if later elections replace its winner.
+"""Find where a first election ends: when all nodes first agree, whatever happens later.
 
 The row, the hops and the critical path all ask here, so they end at the same step.
 """
@@ -22,20 +22,15 @@ class Agreement(NamedTuple):
     agreed: int  # when the last node followed
 
 
-def find_replaced_agreement(monitor: Monitor, scenario: Scenario) -> Agreement | None:
-    """Return the first agreement of a first election, if its leader later lost office.
+def find_first_agreement(monitor: Monitor, scenario: Scenario) -> Agreement | None:
+    """Return the first agreement of a first election in which some node left a leader.
 
     Otherwise the election ends with the final views of the nodes, and the result is None.
     """
-    has_stepped_down = len(monitor.intervals) > len(monitor.open_intervals)
     is_first_election = not monitor.last_crash and not read_fault(scenario.fault).node_faults
-    if not has_stepped_down or not is_first_election:
+    if not monitor.past_views or not is_first_election:
         return None
-    first = next(_list_agreements(monitor, scenario), None)
-    if first is None:
-        return None
-    _, _, last_change = monitor.leaders[first.leader]
-    return first if last_change > first.agreed else None
+    return next(_list_agreements(monitor, scenario), None)
 
 
 def _list_agreements(monitor: Monitor, scenario: Scenario) -> Iterator[Agreement]:

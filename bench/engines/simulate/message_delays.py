@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from bench.engines.simulate.run_trial import Simulate
 from bench.trial.faults.parser import Fault
 from bench.trial.faults.spec import read_fault
-from bench.trial.first_agreement import find_replaced_agreement
+from bench.trial.first_agreement import find_first_agreement
 from bench.trial.handlers_apart import runs_handlers
 from bench.trial.judge_election import compute_outcome
 from bench.trial.row import Trial
@@ -50,5 +50,5 @@ def time_agreement(scenario: Scenario, hop: int) -> tuple[int | None, bool]:
     execution = Simulate().run(replace(scenario, latency=f"{hop / 1e3:f}us"))
     is_implicit = scenario.node_class.model.election == "implicit"
     outcome = compute_outcome(execution, scenario.ids, is_implicit)
-    election = find_replaced_agreement(execution.monitor, scenario) or outcome
+    election = find_first_agreement(execution.monitor, scenario) or outcome
     return (None if outcome.leader is None else election.agreed), execution.timeouts > 0

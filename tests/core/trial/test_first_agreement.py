@@ -5,7 +5,7 @@ import pytest
 from bench.engines.simulate.message_delays import count_message_delays
 from bench.trial.critical_path.find_path import find_critical_path
 from bench.trial.critical_path.parts import PartKind
-from tests.helpers.critical_paths import play
+from tests.helpers.critical_paths import get_explained_seconds, play, play_all
 from tests.helpers.histories import History
 
 ALL = range(3)
@@ -74,13 +74,13 @@ def test_a_dead_leader_that_all_trust_ends_nothing():
     assert get_phases(history) == (0.030, 0)
 
 
-def test_while_the_winner_keeps_its_office_the_last_view_counts():
+def test_a_follower_that_leaves_the_winner_and_returns_adds_no_latency():
     history = History("bully")
     history.monitor.wake(0)
     history.elect(10, 2, ALL)
     history.follow(20, 1, [1])
     history.follow(30, 2, [1])
-    assert get_phases(history) == (0.010, 0.020)
+    assert get_phases(history) == (0.010, 0)
 
 
 def test_under_a_fault_the_last_election_counts():
@@ -97,6 +97,19 @@ def test_row_and_critical_path_end_at_the_first_agreement(engine, clock):
     path = find_critical_path(log)
     assert path.seconds == pytest.approx(row.detect_s + row.elect_s + row.agree_s, abs=1e-8)
     assert [part.name for part in path.parts if part.kind is PartKind.LINK] == ["Chosen"]
+
+
+@pytest.mark.parametrize(("engine", "clock"), [("simulate", None), ("processes", "virtual")])
+def test_watching_a_lossy_cluster_does_not_change_its_latency(engine, clock):
+    options = {"engine": engine, "clock": clock, "trials": 3, "param": "raft.pre_vote=on"}
+    brief = [row for row, _ in play_all("raft", faults="loss:0.3", **options)]
+    watched = play_all("raft", faults="none:for=5s+loss:0.3", **options)
+    for first, (row, log) in zip(brief, watched, strict=True):
+        # The watch lasts 5 s, and the CPU time of real nodes varies by far less than a second
+        assert row.elect_s + row.agree_s == pytest.approx(first.elect_s + first.agree_s, abs=1)
+        assert find_critical_path(log).seconds == pytest.approx(
+            get_explained_seconds(row, find_critical_path(log)), abs=1e-8
+        )
 
 
 def test_the_hops_end_at_the_first_agreement():
