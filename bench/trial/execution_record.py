@@ -447,6 +447,7 @@ class Execution(msgspec.Struct, kw_only=True):
     duplicated: int = 0  # by the transport
     dropped: int = 0  # by the transport
     false_suspicions: int = 0  # how often a node began to suspect a live one
+    last_false_suspicion: int = 0  # when a heartbeat detector last did so; 0 if never
     # Whether some node's heartbeat detector still trusted a crashed node at the end
     has_missed_crash: bool = False
     # From here to `max_hop`: as the columns of `Trial`

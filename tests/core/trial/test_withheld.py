@@ -8,13 +8,14 @@ from bench.oracle.checked_simulation import CheckedSimulator
 from bench.regress.exact_checks import check_case
 from bench.regress.gate import compare_case
 from bench.regress.stored_cases import read_cases
+from bench.trial.execution_record import StopReason
 from bench.trial.measure_row import make_row
 from bench.trial.undeclared_knowledge import list_timing_hints
 from bench.verify.conformance.fault_checks import check_lone
 from bench.verify.conformance.schedule_checks import check_agreement
 from tests import ROOT
 from tests.helpers.commands import bench
-from tests.helpers.histories import History, make_scenario
+from tests.helpers.histories import MS, History, make_scenario
 
 FILE = ROOT / "tests/user_algorithms/halting.py"
 STOLLER = f"{ROOT}/tests/literature/stoller.py:Stoller"
@@ -67,6 +68,38 @@ def test_initiators_excuse_a_failure_only_after_a_second_fault(initiators, crash
     for position in range(crashes):
         history.inject(10 + position, "crash", position, name="crash:leader")
     assert judge(history.row()) == (withheld, not withheld, not withheld)
+
+
+HEARTBEAT = "heartbeat:period=50ms,timeout=250ms,probe=all"
+TIGHT = "heartbeat:period=50ms,timeout=51ms,probe=all"
+
+
+@pytest.mark.parametrize("algorithm", ["chang_roberts", "bully"])
+@pytest.mark.parametrize(
+    ("fault", "detector"),
+    [
+        ("slow:node=0,factor=3000", HEARTBEAT),
+        ("slow:node=0,factor=1000000", HEARTBEAT),
+        ("delay:uniform:1ms:45ms", TIGHT),
+    ],
+)
+def test_a_detector_that_keeps_suspecting_live_nodes_is_the_reason(algorithm, fault, detector):
+    row = simulate(algorithm, fault, detector=detector, delta=0.05, horizon=5)
+    assert (row.stop, *judge(row)) == ("horizon", "accurate detector", False, False)
+
+
+@pytest.mark.parametrize(
+    ("suspected", "crashed", "elections", "is_excused"),
+    [(9000, 10, 20, True), (4000, 10, 20, False), (9000, 8700, 20, False), (9000, 10, 2, False)],
+    ids=["ongoing", "ceased", "right after a fault", "no restarts"],
+)
+def test_only_ongoing_false_suspicions_excuse_an_endless_election(suspected, crashed, elections, is_excused):
+    history = History("chang_roberts", 5, "crash:f1", detector=HEARTBEAT)
+    for epoch in range(elections):
+        history.monitor.enter(MS, 0, epoch)
+    history.inject(crashed, "crash", 1)
+    row = history.row(10_000, stop=StopReason.HORIZON, false_suspicions=30, last_false_suspicion=suspected * MS)
+    assert judge(row) == (("accurate detector", False, False) if is_excused else ("", True, True))
 
 
 def test_run_says_why_and_passes(tmp_path):

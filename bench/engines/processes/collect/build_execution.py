@@ -181,8 +181,8 @@ def replay_injection(monitor: Monitor, fired: FiredFault) -> None:
 # -- what else the logs say ------------------------------------------------------------------------
 
 
-def count_false_suspicions(observation: Observation) -> int:
-    """Count suspicions of live nodes, except the notice of a crash that is already over.
+def list_false_suspicions(observation: Observation) -> list[int]:
+    """List when (ns) live nodes were suspected, except by the notice of a crash that is over.
 
     A pause that ends does not count as a crash.
     """
@@ -190,7 +190,7 @@ def count_false_suspicions(observation: Observation) -> int:
     for fired in observation.fired:
         if fired.takes_node_down:
             crashes.setdefault(fired.position, []).append(fired.time)
-    false = 0
+    false = []
     for state in observation.nodes:
         last: dict[Position, int] = {}  # when it suspected each other node
         for record in select_records(state.log, (SUSPECTED,)):
@@ -201,7 +201,7 @@ def count_false_suspicions(observation: Observation) -> int:
             has_crashed = any(since < time <= record.time for time in crashes.get(record.peer, ()))
             is_notice = has_crashed and not record.check
             if not is_notice and not was_down(observation, record.peer, record.time):
-                false += 1
+                false.append(record.time)
             last[record.peer] = record.time
     return false
 
@@ -300,6 +300,7 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
     idle_traffic = {}
     if detects and scenario.measures_idle_traffic:
         idle_traffic = measure_idle_traffic(observation, detector_kinds)
+    false_suspicions = list_false_suspicions(observation)
     return Execution(
         initiators=observation.initiators,
         planned=scenario.plan.planned,
@@ -316,7 +317,8 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
         received=deliveries.received,
         dropped=dropped,
         duplicated=duplicated,
-        false_suspicions=count_false_suspicions(observation),
+        false_suspicions=len(false_suspicions),
+        last_false_suspicion=max(false_suspicions, default=0),
         has_missed_crash=has_missed_crash(observation, scenario),
         lost=deliveries.lost,
         in_flight=deliveries.in_flight,
