@@ -13,6 +13,7 @@ from algorithms import ALGORITHMS
 from algorithms.model import NamedVariant, Node, Parameter, Periodic
 from algorithms.parameter import declared_properties
 from bench._support.exec_errors import explain_format
+from bench._support.host.marks import warn_if_marks_fail
 from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench.errors import LoadError
 from bench.trial.inherited_claims import inherit_claims
@@ -174,6 +175,7 @@ def prepare_class(name: str) -> type[Node]:
     for declared in declared_properties(found):
         check_column(declared)
     isolate_nodes(found)
+    warn_if_marks_fail()  # no built-in algorithm starts a process
     if name in origins:
         load_numpy_random(origins[name].files)
     rngs = check_determinism(found)

@@ -10,13 +10,15 @@ A mark is a random *family* plus a pid, so that one guard can find the descendan
 import os
 import signal
 import sys
+import warnings
 from collections.abc import Container, Iterator
 from contextlib import contextmanager, suppress
 
 from bench._support.host.platforms import IS_LINUX
+from bench.errors import ElectionBenchWarning
 
 RLIMIT_LOCKS = 10  # which Python does not name
-UNMARKED = -1  # no limit
+UNMARKED = 0  # stands for a soft limit that is as high as the hard one
 FAMILY_SIZE = 1 << 22  # the largest pid
 MARKS = range(1 << 62, 1 << 63)  # far above any limit that someone would set
 
@@ -45,7 +47,21 @@ def set_mark(mark: int, pid: int = 0) -> None:
 
         with suppress(OSError, ValueError):  # it is gone, or has a hard limit
             _, hard = resource.prlimit(pid, RLIMIT_LOCKS)
-            resource.prlimit(pid, RLIMIT_LOCKS, (mark, hard))
+            soft = hard if mark == UNMARKED else mark
+            resource.prlimit(pid, RLIMIT_LOCKS, (soft, hard))
+
+
+def warn_if_marks_fail() -> None:
+    """Warn if the hard limit on file locks leaves no room for a mark."""
+    if sys.platform == "linux" and IS_LINUX:
+        import resource
+
+        _, hard = resource.getrlimit(RLIMIT_LOCKS)
+        if hard != resource.RLIM_INFINITY and hard < MARKS[-1]:
+            what = "processes that a handler starts may outlive the run"
+            why = f"the hard limit on file locks (ulimit -Hx) is {hard}"
+            hint = "make it unlimited to have them killed"
+            warnings.warn(f"{what}, because {why}; {hint}", ElectionBenchWarning, 1)
 
 
 @contextmanager

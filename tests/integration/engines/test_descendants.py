@@ -9,10 +9,12 @@ import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
+from unittest.mock import Mock
 
 import psutil
 import pytest
 
+from bench._support.host import marks
 from bench._support.host.worker_pool import map_in_order
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.errors import HarnessError
@@ -291,6 +293,29 @@ CELL = "nodes=3, faults='none', trials=1"
 def test_a_call_from_python_spares_the_callers_own_children(family: Family, tmp_path: Path, call: str) -> None:
     run_python(tmp_path, CALLER.format(call=call))
     family.await_end()
+
+
+def test_no_limit_is_set_to_a_negative_number(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Python 3.15 deprecates that, and reports no limit as a positive number."""
+    need_linux()
+    unlimited = 2**64 - 1
+    prlimit = Mock(return_value=(marks.make_family(), unlimited))
+    monkeypatch.setattr("resource.prlimit", prlimit)
+    marks.set_mark(marks.UNMARKED)
+    prlimit.assert_called_with(0, marks.RLIMIT_LOCKS, (unlimited, unlimited))
+
+
+@pytest.mark.parametrize(
+    ("limit", "algorithm", "warnings"), [("100", "lcr.py", 1), ("100", "ring", 0), ("unlimited", "lcr.py", 0)]
+)
+def test_a_limit_that_turns_the_guard_off_is_named(tmp_path: Path, limit: str, algorithm: str, warnings: int) -> None:
+    need_linux()
+    shutil.copy(ROOT / "bench/docs/programs/lcr.py", tmp_path)
+    limited = ("bash", "-c", f'ulimit -x {limit}; exec "$@"', "bash")
+    with started(tmp_path, *limited, *COMMAND, *RUN.split(), "-a", algorithm) as process:
+        output = read_to_end(process)
+    assert process.returncode == 0, output
+    assert output.count("(ulimit -Hx) is") == warnings
 
 
 def test_the_browser_outlives_the_command(family: Family, tmp_path: Path) -> None:
