@@ -6,7 +6,9 @@ detector than a partition does, so `cut:leader` is not `partition:leader-alone`.
 
 from itertools import groupby
 
-from bench.trial.faults.parser import Fault, Faults, format_joined
+from msgspec.structs import replace
+
+from bench.trial.faults.parser import Fault, Faults
 from bench.trial.faults.plan import Injection
 from bench.trial.faults.planner import make_plan
 from bench.trial.faults.whom import ALL, LEADER, list_leader_and_followers, parse_whom
@@ -21,12 +23,7 @@ UNBOUNDED = ("cascade", "churn", "random-pauses")
 
 def normalize_parts(parts: Faults) -> Faults:
     """Return one form for all spellings of a trial's faults."""
-    forms = {str(it): expand_names((_normalize_part(it),)) for it in parts}
-    # The injector tells faults apart by their text, which matters to any with more than one step
-    lasting = [format_joined(it) for it in forms.values() if it[0] != LEADER_CRASH]
-    if len(set(lasting)) < len(lasting):
-        return parts
-    return _sort_parts(tuple(form for it in parts for form in forms[str(it)]))
+    return _sort_parts(expand_names(tuple(map(_normalize_part, parts))))
 
 
 # -- named faults --------------------------------------------------------------------------------
@@ -153,5 +150,7 @@ def _rank_start(part: Fault) -> tuple[bool, float]:
     return part.name in ("none", "observe"), part.values.get("at", -1.0)
 
 
-def _list_injections(parts: Faults) -> tuple[Injection, ...]:
-    return make_plan(parts, IDS, dead=(), seed=0, period=0.0).injections
+def _list_injections(parts: Faults) -> list[Injection]:
+    """List the injections of some faults in order, without where each fault was written."""
+    plan = make_plan(parts, IDS, dead=(), seed=0, period=0.0)
+    return [replace(it, part=0) for it in plan.injections]

@@ -22,6 +22,7 @@ leader-crash crash:leader crash:leader,followers=0 cascade:1
 crash:leader,at=0ms crash:leader,at=0s
 crash:leader,for=20ms crash-recover:after=0.02s crash:leader,for=20000us
 leader-crash+leader-crash cascade:2 crash:leader+cascade:1
+crash:leader,for=20ms+crash:leader,for=20ms crash:leader,for=20ms+crash:leader,for=0.02s
 crash:leader,followers=1 crash:leader/f1 crash:leader/f1/leader
 crash:f1/leader
 crash:1/2,for=9ms
@@ -85,14 +86,8 @@ def test_a_combination_of_faults_has_the_trial_of_its_key(parts):
     assert simulate(key) == simulate(fault)
 
 
-@pytest.mark.parametrize(
-    ("one", "other"),
-    [
-        ("crash:1,at=2ms,for=7ms+crash:1,at=9ms", "crash:1,at=9ms+crash:1,at=2ms,for=7ms"),
-        ("crash:leader,for=20ms+crash:leader,for=20ms", "crash:leader,for=20ms+crash:leader,for=0.02s"),
-    ],
-)
-def test_faults_that_only_look_alike_have_other_keys(one, other):
+def test_faults_that_only_look_alike_have_other_keys():
+    one, other = "crash:1,at=2ms,for=7ms+crash:1,at=9ms", "crash:1,at=9ms+crash:1,at=2ms,for=7ms"
     assert simulate(one) != simulate(other)
     assert read_fault(one).key != read_fault(other).key
 
