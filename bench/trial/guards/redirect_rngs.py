@@ -18,9 +18,6 @@ from bench.trial.loader.user_modules import package_of
 
 Handler = Callable[..., Any]
 
-# These functions of the module ignore a change of its RNG's class, since C code does their work
-UNREDIRECTED = {name: getattr(random, name) for name in ("random", "getrandbits", "seed")}
-
 
 class RedirectedRandom(random.Random):
     """The class of a shared RNG while a node handles an event."""
@@ -43,26 +40,31 @@ class RedirectedRandom(random.Random):
         self.running.seed(*given, **named)
 
 
+# These functions of the module ignore a change of its RNG's class, since C code does their work
+UNREDIRECTED = {name: getattr(random, name) for name in ("random", "getrandbits", "seed")}
+REDIRECTED = {name: MethodType(vars(RedirectedRandom)[name], random._inst) for name in UNREDIRECTED}
+
+
 def is_redirectable(rng: Any) -> bool:
     """Return whether draws from this RNG can be redirected to each node's own."""
     return type(rng) in (random.Random, RedirectedRandom)
 
 
-def redirect(shared: Sequence[Any]) -> None:
-    """Send the draws from shared RNGs to `RedirectedRandom.running`, where that is possible."""
+def redirect(rngs: Sequence[Any]) -> None:
+    """Send the draws from redirectable RNGs to `RedirectedRandom.running`."""
     RedirectedRandom.is_active = True
-    for rng in filter(is_redirectable, shared):
+    for rng in rngs:
         rng.__class__ = RedirectedRandom
         if rng is random._inst:
-            random.random, random.getrandbits, random.seed = rng.random, rng.getrandbits, rng.seed
+            random.__dict__.update(REDIRECTED)
 
 
-def end_redirection(shared: Sequence[Any]) -> None:
+def end_redirection(rngs: Sequence[Any]) -> None:
     RedirectedRandom.is_active = False
-    for rng in filter(is_redirectable, shared):
+    for rng in rngs:
         rng.__class__ = random.Random
         if rng is random._inst:
-            vars(random).update(UNREDIRECTED)
+            random.__dict__.update(UNREDIRECTED)
 
 
 def patch_imported_functions(packages: set[str]) -> None:
@@ -86,6 +88,7 @@ def bind_late(name: str) -> MethodType:
 
 def draw_from_own_rng(node_class: type[Node], shared: Sequence[Any]) -> None:
     """Make each event of a user's class draw from the node's `rng`, and not from the `shared`."""
+    redirectable = list(filter(is_redirectable, shared))
     foreign = [rng for rng in shared if not is_redirectable(rng)]
 
     def wrap(handler: Handler) -> Handler:
@@ -96,11 +99,11 @@ def draw_from_own_rng(node_class: type[Node], shared: Sequence[Any]) -> None:
             RedirectedRandom.running = node.rng
             for rng in foreign:  # such as those of numpy
                 seed_rng(rng, node.rng.getrandbits(32))
-            redirect(shared)
+            redirect(redirectable)
             try:
                 return handler(node, *given, **named)
             finally:
-                end_redirection(shared)
+                end_redirection(redirectable)
 
         vars(handle)["__wrapped__"] = handler
         return handle

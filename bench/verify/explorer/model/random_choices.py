@@ -8,7 +8,7 @@ from typing import Any, ClassVar
 import msgspec
 
 from algorithms.model import Node
-from bench.trial.guards.redirect_rngs import end_redirection, redirect
+from bench.trial.guards.redirect_rngs import end_redirection, is_redirectable, redirect
 from bench.trial.resolve import SHARED_RNGS
 from bench.verify.explorer.model.assumptions import Rules
 from bench.verify.explorer.model.states import Draws, LocalInput
@@ -146,11 +146,12 @@ def scripted_draws(script: DrawScript, shared: Sequence[Any] = ()) -> Iterator[D
     usual = Node.chance
     Node.chance = ScriptedRandom
     ScriptedRandom.script = script
-    redirect(shared)
+    redirectable = list(filter(is_redirectable, shared))
+    redirect(redirectable)
     try:
         yield script
     finally:
-        end_redirection(shared)
+        end_redirection(redirectable)
         Node.chance = usual
 
 
