@@ -45,15 +45,8 @@ IDLE_RATE = "usual_idle_messages_s"  # a column: that of the same cluster withou
 def add_traffic(before: Results, after: Results) -> tuple[Results, Results]:
     """Return both runs with the columns of all `GATED` measures."""
     are_timed = all(_count_seconds(run.trials).notna().any() for run in (before, after))
-    if any(run.trials[COUNTED].isna().all() for run in (before, after)):
-        before, after = map(_forget_counted, (before, after))
     renamed = _find_renamed_heartbeats(before, after)
     return _add_columns(before, are_timed, renamed), _add_columns(after, are_timed, renamed)
-
-
-def _forget_counted(run: Results) -> Results:
-    """Return a run whose lengths are estimated, and so have the same bias as an older run's."""
-    return replace(run, trials=run.trials.assign(**{COUNTED: np.nan}))
 
 
 def _count_seconds(trials: pd.DataFrame) -> "pd.Series[float]":

@@ -47,8 +47,9 @@ def format_repeat(results: Results) -> str | None:
     manifest = results.metadata
     if has_constants(manifest.sources):
         return None
-    # The command of an old run may mean other conditions today
-    if manifest.command != UNKNOWN_CALL and not results.past.is_long_past:
+    # The same command may give algorithms other default conditions today
+    means_other_trials = results.past.is_long_past and not results.trials["real"].all()
+    if manifest.command != UNKNOWN_CALL and not means_other_trials:
         return format_again(manifest.command)
     settings = manifest.settings
     if settings is None:

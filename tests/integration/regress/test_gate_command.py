@@ -125,7 +125,7 @@ def test_a_baseline_of_an_earlier_version_still_fits(
     said = capsys.readouterr().out
     assert "WORSE omega heartbeats n=5: 160 -> 200, +25.0 %" in said
     assert "slow:node" not in said
-    assert "is from an earlier version for omega; --update" in said
+    assert "has only cases from before 0.5.0 of 'omega'; record" in said
 
 
 DOUBLE_NEWS = """

@@ -7,6 +7,7 @@ import pytest
 from bench.report.compare.compare import compare_runs
 from bench.report.compare.comparison import Difference
 from bench.report.data.load import load_results
+from bench.report.narrative.run_metadata import format_repeat
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.single_trial import rerun_trial
 from bench.runs.storage.reader import read_events, read_rows, stored_events
@@ -72,8 +73,10 @@ def test_a_resumed_run_keeps_its_long_past_trials_apart(tmp_path):
     assert own["fault"].nunique() == 2
 
 
-def test_the_study_of_real_systems_pools_its_schemas():
-    trials = load_results(ROOT / "results" / "systems").trials
+def test_the_study_of_real_systems_keeps_its_command_and_pools_its_schemas():
+    study = load_results(ROOT / "results" / "systems")
+    assert format_repeat(study).endswith("run --profile systems-full")
+    trials = study.trials
     assert {3, 4, 5} <= {*trials["schema"]}
     assert trials["rules"].nunique() == 1
 

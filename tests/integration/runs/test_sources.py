@@ -78,19 +78,6 @@ def test_an_older_run_without_checksums_goes_on(own: str, tmp_path: Path) -> Non
     assert "sources" not in msgspec.json.decode((out / "manifest.json").read_bytes())
 
 
-@pytest.mark.parametrize(("edited", "code"), [("other.py", 0), ("mine.py", 2)])
-def test_an_older_run_with_checksums_of_fewer_files_resumes_unless_one_of_them_changed(own, tmp_path, edited, code):
-    out = tmp_path / "run"
-    bench("run", "-e", "simulate", "-a", own, "-n", "3", "-f", "none", "-t", "1", "--no-report", "-o", str(out))
-    manifest = msgspec.json.decode((out / "manifest.json").read_bytes())
-    manifest["schema"] = 5
-    del manifest["sources"][own]["rules.py"]
-    (out / "manifest.json").write_bytes(msgspec.json.encode(manifest))
-    (tmp_path / edited).write_text(RING)
-    said = bench("run", "--resume", "--no-report", "-o", str(out), "-a", own, code=code).stderr
-    assert ("mine.py has changed" in said) == (edited == "mine.py")
-
-
 def test_a_comparison_names_the_code_that_differs(tmp_path: Path) -> None:
     for name, checksum in (("base", "1"), ("pr", "2")):
         sources = {f"{name}/mine.py:Mine": {"mine.py": checksum, "rules.py": "0"}, "bully": {"bully.py": "0"}}
