@@ -19,6 +19,7 @@ from bench.engines.simulate.simulation import Simulation
 from bench.errors import AlgorithmError, BadInputError, ElectionBenchError, HarnessError
 from bench.oracle.random_scenarios import SEEDS
 from bench.trial.execution_record import Execution, Monitor, StopReason
+from bench.trial.limits import name_most_frequent
 from bench.trial.loader.tracebacks import find_user_line
 from bench.trial.network.topology import choose_graph
 from bench.trial.properties import format_properties
@@ -111,8 +112,8 @@ def blame_algorithm(scenario: Scenario, engine: str) -> Iterator[None]:
     except (NonconformingError, HarnessError, BadInputError, MemoryError):
         # These already name the cause. A handler that never returns is a BadInputError, too
         raise
-    except RunawayError:
-        what = "it does not end, even after thousands of events"
+    except RunawayError as error:
+        what = str(error)
         raise_nonconforming(what, "end the election, or send less", scenario, engine)
     except (Exception, SystemExit) as error:
         if not is_from_algorithm(error):
@@ -168,7 +169,8 @@ class CheckedSimulation(Simulation):
         """Charge one event to the budget."""
         self.left -= 1
         if self.is_stopped:
-            raise RunawayError
+            mostly = name_most_frequent(self.count_by_kind())
+            raise RunawayError(f"it does not end, even after thousands of events{mostly}")
 
     def run(self) -> Execution:
         try:

@@ -14,6 +14,7 @@ from bench.oracle.stalls import StalledError, run_watched
 from bench.trial.events import SHOWN_BYTES
 from bench.trial.execution_record import EventKind, Execution, StopReason, TrialVerdict
 from bench.trial.judge_election import may_fail
+from bench.trial.limits import name_most_frequent
 from bench.trial.measure_row import make_row
 from bench.trial.network.topology import make_arrangement
 from bench.trial.row import KindCount, Trial
@@ -294,7 +295,7 @@ def judge_trial(
         return CheckedTrial(row, [explain_withheld(row.withheld)], attempt)
     if may_rerun and violated_timing(row, scenario):
         return None
-    failure = explain_failure(engine, scenario, row)
+    failure = explain_failure(engine, scenario, row, execution)
     if failure is not None:
         return CheckedTrial(row, [failure], attempt)
     if not row.within_model and not may_fail(scenario.node_class, row.verdict):
@@ -331,10 +332,13 @@ def violated_timing(row: Trial, scenario: Scenario) -> bool:
     return model.timing == "partially synchronous" and row.max_hop_s > row.delta_s
 
 
-def explain_failure(engine: Runner, scenario: Scenario, row: Trial) -> str | None:
+def explain_failure(
+    engine: Runner, scenario: Scenario, row: Trial, execution: Execution
+) -> str | None:
     """Explain a trial that hit its limit, or an implicit election that fails too often."""
     if row.stop == StopReason.HORIZON and scenario.limit:
-        return f"stopped after {row.messages} messages, {max_messages(scenario)} by the theorem"
+        sent = f"{row.messages} messages{name_most_frequent(execution.sent)}"
+        return f"stopped after {sent}, {max_messages(scenario)} by the theorem"
     if row.unlucky and not elects_with_other_seed(engine, scenario):
         tried = f"{IMPLICIT_ELECTION_ATTEMPTS} elections of {IMPLICIT_ELECTION_ATTEMPTS}"
         return f"verdict: {row.verdict} in {tried}, which chance does not explain"

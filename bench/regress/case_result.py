@@ -34,6 +34,7 @@ class Count(msgspec.Struct, frozen=True):
     before: float | None = None  # in the baseline; None if that cannot be compared with `now`
     sample: CountSample | None = None  # of which `now` is the mean
     is_stopped: bool = False  # by a limit or an exception, so that `now` is incomplete
+    mostly: str = ""  # then perhaps the words that name the most frequent type
     remark: str | None = None  # why a difference decides nothing
 
 

@@ -56,6 +56,7 @@ from bench.regress.sampled.new_samples import MAX_ENDLESS_TRIALS
 from bench.trial.execution_record import COMPLETE, Execution, StopReason, TrialVerdict
 from bench.trial.faults.parser import Fault
 from bench.trial.judge_election import compute_outcome, name_violation
+from bench.trial.limits import name_most_frequent
 from bench.trial.scenario import Scenario, find_algorithm, trial_seed
 
 MEAN_SIZE = 16  # nodes
@@ -254,7 +255,8 @@ def check_mean(algorithm: str) -> Iterator[ExactMeasurement]:
         execution = CheckedSimulator().run(replace(scenario, limit=limit))
         total = count_by_kind(execution).total()
         if execution.stop not in COMPLETE:
-            wrong = f"stopped after {total} messages, {expected:.0f} on average by the theorem"
+            sent = f"{total} messages{name_most_frequent(execution.sent)}"
+            wrong = f"stopped after {sent}, {expected:.0f} on average by the theorem"
             yield ExactMeasurement(
                 name=name, messages=total, wrong=[wrong], varies=True, is_stopped=True
             )
@@ -321,7 +323,8 @@ def check_elections(
         violations += execution.monitor.violations
         is_stopped |= execution.stop not in COMPLETE
         false_claims += check_inexact_claims(scenario, execution)
-        if not is_implicit and failures[ENDLESS] == MAX_ENDLESS_TRIALS:
+        endless = sum(failures[it] for it in failures if it.startswith(ENDLESS))
+        if not is_implicit and endless == MAX_ENDLESS_TRIALS:
             break
 
     wrong = list[str]()
@@ -361,7 +364,7 @@ def describe_failure(execution: Execution, scenario: Scenario) -> str | None:
     if execution.stop == StopReason.ERROR:
         return f"raise {execution.error}"
     if verdict == TrialVerdict.UNKNOWN:
-        return ENDLESS
+        return ENDLESS + name_most_frequent(execution.sent)
     leaders = len(execution.monitor.open_intervals)
     if leaders > 1:
         return "end with several leaders"

@@ -93,7 +93,7 @@ def accept_failures(results: Sequence[CaseResult], because: str | None) -> list[
 
 
 def _describe_stop(count: Count) -> list[str]:
-    reason = f"stopped after {count.now:,} messages"
+    reason = f"stopped after {count.now:,} messages{count.mostly}"
     if count.before is None:
         return [f"{reason}, {count.remark}"]
     return [f"{reason}, {count.before:,.15g} in the baseline"]
@@ -143,7 +143,12 @@ def _compare_worst(measured: WorstMeasurement, is_slower: bool) -> CaseResult:
     if measured.differs_by_chance and not measured.is_searched:
         count = Count(before=measured.before)
         return CaseResult(measured, Status.NOT_COMPARED, count, not_compared=NOT_REPEATED)
-    count = Count(measured.worst.messages, measured.before, is_stopped=measured.is_stopped)
+    count = Count(
+        measured.worst.messages,
+        measured.before,
+        is_stopped=measured.is_stopped,
+        mostly=measured.mostly,
+    )
     remark = _excuse_worst(measured)
     rise = 0 if remark else _compute_rise(count)
     if count.before is None:
@@ -263,16 +268,19 @@ def _describe_stopped(
     algorithm = compared.case.algorithm
     before = count_shown(algorithm, compared.before)
     renewed = measured.renewed
+    mostly = compared.now.mostly
     if isinstance(renewed, Trials) and renewed.sample.unfinished < renewed.sample.trials:
         # `--update` has run it without that limit, so its real count is known
         count = Count(count_shown(algorithm, renewed.sample), before, renewed.sample)
-        reasons = [f"stopped after {messages:,} messages"]
+        reasons = [f"stopped after {messages:,} messages{mostly}"]
     elif list_periodic_kinds(algorithm):
         # The baseline's count has no heartbeats
-        count = Count(messages, None, compared.now, is_stopped=True, remark="with heartbeats")
+        count = Count(
+            messages, None, compared.now, is_stopped=True, mostly=mostly, remark="with heartbeats"
+        )
         reasons = _describe_stop(count)
     else:
-        count = Count(messages, before, compared.now, is_stopped=True)
+        count = Count(messages, before, compared.now, is_stopped=True, mostly=mostly)
         reasons = _describe_stop(count)
     return count, Move(reasons, is_rise=True, together=compared.find_group())
 

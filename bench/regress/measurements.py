@@ -98,6 +98,7 @@ class WorstMeasurement(NamedCase, frozen=True, kw_only=True):
     wrong: list[str] = []  # how it fails to elect a leader, or exceeds the declared bound
     rerun: str | None = None
     is_stopped: bool = False
+    mostly: str = ""  # if a limit stopped it, the words that name the most frequent type
 
 
 class Trials(msgspec.Struct, frozen=True):

@@ -148,6 +148,7 @@ def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> WorstMeasure
         wrong=wrong,
         rerun=replay_command(scenario, "simulate") if wrong else None,
         is_stopped=search.is_stopped or has_raised,
+        mostly=count_messages(scenario, search.limit).mostly if search.is_stopped else "",
     )
 
 
@@ -176,7 +177,8 @@ def find_violations(scenario: Scenario) -> Iterator[str]:
         yield count.error
         return
     if not count.is_elected and scenario.node_class.model.election == "explicit":
-        yield f"no single leader after {count.messages:,} messages, though nothing fails"
+        sent = f"{count.messages:,} messages{count.mostly}"
+        yield f"no single leader after {sent}, though nothing fails"
         return
     # Bounds are declared only for one initiator and for all
     if scenario.initiators not in ("one", "all"):

@@ -7,15 +7,25 @@ To add such a limit, check it before the run or raise `LimitError`, and list it 
 `tests/tools/docs/reference.py`, from which the manual's table is written.
 """
 
+import math
+from collections.abc import Mapping, Sequence
+from itertools import zip_longest
+
+from algorithms.model import Message
 from bench.errors import ElectionBenchError
+from bench.trial.execution_record import classify
+from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.scenario import Scenario
 
 BEYOND_LIMIT = "beyond a limit of the suite"  # begins the error of such a trial
 
 MAX_IN_FLIGHT = 20_000  # messages in a small simulation
-MIN_MESSAGE_LIMIT = 30_000  # three real nodes send them within seconds
 MESSAGES_PER_LINK = 50
 MAX_BURST = 5_000_000  # events, so that a storm cannot exhaust the memory of a simulation
+
+MAX_RATE = 20  # messages that a node may go on sending to each of the n nodes in one δ
+MIN_CAPACITY = 30_000  # messages beyond that rate; three real nodes send them within seconds
+RATE_STEP = 1000  # messages between two checks of the rate
 
 
 class LimitError(ElectionBenchError):
@@ -34,12 +44,53 @@ def limit_in_flight(scenario: Scenario) -> int:
     return max(MAX_IN_FLIGHT + 2 * links, burst)
 
 
-def limit_messages(scenario: Scenario, per_link: int = MESSAGES_PER_LINK) -> int:
-    """Return a number of messages that is far more than the elections of a trial need."""
-    elections = 1 + len(scenario.plan.injections)
-    return MIN_MESSAGE_LIMIT + per_link * scenario.n**2 * elections
+def name_most_frequent(sent: Mapping[type[Message], int]) -> str:
+    """Return words such as ` (mostly Vote)` for some counts, or an empty string if all are 0.
+
+    The messages of the suite's detector are left out.
+    """
+    own = [kind for kind in sent if sent[kind] and kind not in (Heartbeat, Suspicion)]
+    return f" (mostly {max(own, key=sent.__getitem__).__name__})" if own else ""
 
 
-def limit_total_messages(scenario: Scenario) -> int:
-    """Return how many messages real nodes may send: also enough for n rounds of flooding."""
-    return limit_messages(scenario, max(MESSAGES_PER_LINK, 2 * scenario.n))
+class RateGuard:
+    """Detects a message storm by its rate, so that a sound trial may be as long as it likes.
+
+    Each node has a leaky bucket, which its messages fill and which drains at `MAX_RATE`. Elections
+    are bursts, so the buckets together hold far more than all elections of the trial need: n
+    rounds of flooding for each. Heartbeats do not count.
+
+    A scenario with a `limit` has that instead.
+    """
+
+    def __init__(self, scenario: Scenario, now: int) -> None:
+        n = scenario.n
+        heartbeat = scenario.own_heartbeat
+        # Retries may come at the pace of the heartbeats, however long δ is
+        beat = min(scenario.delta, heartbeat.period) if heartbeat else scenario.delta
+        self.drain_per_ns = MAX_RATE * n / (beat * 1e9)
+        elections = 1 + len(scenario.plan.injections)
+        self.capacity = MIN_CAPACITY + max(MESSAGES_PER_LINK, 2 * n) * n**2 * elections
+        self.next_total = math.inf if scenario.limit else RATE_STEP
+        # By position, and as of `time` (ns); both are empty before the first step
+        self.sent: Sequence[int] = ()
+        self.levels: Sequence[float] = ()
+        self.time = now
+
+    def is_exceeded(self, sent: Sequence[int], now: int) -> bool:
+        """Return whether there is a storm, given what each node has sent until `now` (ns)."""
+        total = sum(sent)
+        if total < self.next_total:
+            return False
+        self.next_total = total + RATE_STEP
+        drained = self.drain_per_ns * (now - self.time)
+        nodes = zip_longest(self.levels, self.sent, sent, fillvalue=0)
+        self.levels = [max(0, level + count - before - drained) for level, before, count in nodes]
+        self.sent = list(sent)
+        self.time = now
+        return sum(self.levels) > self.capacity
+
+    def describe(self, sent: Mapping[type[Message], int]) -> str:
+        """Return the name of this guard, with the most frequent of the types that it counts."""
+        counted = {kind: sent[kind] for kind in sent if classify(kind) != "detector"}
+        return f"{MAX_RATE} messages per link and δ{name_most_frequent(counted)}"

@@ -15,7 +15,6 @@ from bench.engines.simulate.engine import SimulateEngine
 from bench.errors import ElectionBenchError
 from bench.oracle.checked_simulation import replay_command
 from bench.trial.execution_record import Execution, StopReason
-from bench.trial.limits import MAX_IN_FLIGHT
 from bench.trial.scenario import find_variant
 from bench.trial.undeclared_knowledge import list_timing_hints
 from bench.verify.options import VerifyOptions
@@ -114,7 +113,7 @@ def list_limits(
 ) -> Iterator[str]:
     """Yield what the timelines left out."""
     if flooded := outcomes[Outcome.FLOODED]:
-        why = f"duplicates multiplied to over {MAX_IN_FLIGHT:,} messages in flight"
+        why = "duplicates multiplied until a guard stopped them"
         yield f"not counted: {pluralize(flooded, 'more timeline')} in which {why}"
     if outside := outcomes[Outcome.OUTSIDE_MODEL]:
         timelines = pluralize(outside, "more timeline")

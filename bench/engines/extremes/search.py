@@ -22,6 +22,7 @@ from bench.errors import BadInputError, ElectionBenchError, HarnessError
 from bench.trial.execution_record import COMPLETE, TrialVerdict, classify
 from bench.trial.ids_initiators_seed import choose_initiators, read_ids
 from bench.trial.judge_election import compute_outcome
+from bench.trial.limits import name_most_frequent
 from bench.trial.network.latency import make_sampler
 from bench.trial.scenario import Scenario, is_program, trial_seed
 
@@ -72,6 +73,7 @@ class Count(NamedTuple):
     work: int
     error: str | None = None  # that the algorithm raised
     is_stopped: bool = False  # at the limit on messages
+    mostly: str = ""  # then, the words that name the most frequent type
 
 
 class _MessageLimitError(ElectionBenchError):
@@ -101,12 +103,14 @@ def count_messages(scenario: Scenario, limit: int | None = None) -> Count:
             raise _MessageLimitError
 
     try:
-        execution = Simulation(scenario, observe).run()
+        simulation = Simulation(replace(scenario, limit=most), observe)
+        execution = simulation.run()
     except (BadInputError, HarnessError, MemoryError):
         raise
     except _MessageLimitError:
         counted = delivered - heartbeats if delivered - heartbeats > limit else delivered
-        return Count(counted, is_elected=False, work=delivered, is_stopped=True)
+        mostly = name_most_frequent(simulation.count_by_kind())
+        return Count(counted, is_elected=False, work=delivered, is_stopped=True, mostly=mostly)
     except Exception as error:
         return Count(delivered, is_elected=False, work=limit, error=name_error(error))
     sent = [number for kind, number in execution.sent.items() if classify(kind) != "detector"]

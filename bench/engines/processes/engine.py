@@ -37,7 +37,6 @@ from bench.run_options import Engines, list_options
 from bench.trial.events import Event, Log
 from bench.trial.execution_record import Execution
 from bench.trial.faults.parser import Faults
-from bench.trial.limits import limit_total_messages
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 
@@ -101,9 +100,7 @@ class ProcessesEngine(AlgorithmEngine):
         scenario = super().make_scenario(grid, algorithm, n, fault, rep, manifest)
         if grid.clock == Clock.VIRTUAL:
             scenario = replace(scenario, virtual_clock=True)
-        if not scenario.has_perfect_detector:  # heartbeats go on for as long as the trial does
-            return scenario
-        return replace(scenario, limit=limit_total_messages(scenario))
+        return scenario
 
     def play(self, scenario: Scenario) -> tuple[Execution, Iterable[Event]]:
         with LauncherClient((scenario.algorithm,)) as pool:
@@ -143,7 +140,7 @@ class ProcessesEngine(AlgorithmEngine):
     def run_interactive(self, grid: Settings) -> Iterator[LiveTrial]:
         with LauncherClient(grid.algorithms) as pool:
             scenario = self.make_only_scenario(grid, {})
-            yield LiveProcesses(pool, replace(scenario, horizon=INTERACTIVE_HORIZON_S, limit=0))
+            yield LiveProcesses(pool, replace(scenario, horizon=INTERACTIVE_HORIZON_S))
 
     def estimate_seconds(self, scenario: Scenario) -> float:
         estimate = estimate_cost(scenario, scenario.latency or TYPICAL_HOP)

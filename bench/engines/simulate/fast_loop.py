@@ -159,6 +159,9 @@ class FastSimulation(Simulation):
             source, _ = node.links[port]
         return source
 
+    def count_by_sender(self) -> list[int]:
+        return [node._sent for node in self.alive]
+
     def count_in_flight(self) -> int:
         return len(self.pending())
 
@@ -169,7 +172,7 @@ class FastSimulation(Simulation):
         reached = max(node._depth for node in self.alive) - 1
         in_flight = max((event[DEPTH] for event in self.heap), default=0)
         self.max_depth = max(self.max_depth, reached, in_flight)
-        self.sent_by = [node._sent for node in self.alive]
+        self.sent_by = self.count_by_sender()
         self.max_hop = self.send_context.max_hop
         super().conclude(execution)
 

@@ -93,7 +93,7 @@ def explain_runaway(
     """Describe a message storm or a zero-delay timer loop, or return None."""
     in_flight = simulation.count_in_flight()
     if total and in_flight > max(MIN_EVIDENCE, STORM_RATIO * total):
-        kind, _ = recent[-1]
+        ((kind, _),) = Counter(kind for kind, _ in recent).most_common(1)
         return f"messages multiply forever: {kind}, {in_flight:,} in flight after {total:,}"
     if simulation.runaway and simulation.stalled:
         return "timers fire forever, and no time passes"

@@ -1,7 +1,7 @@
 """Hold the state of a simulated trial: nodes, clock, pending events and counters."""
 
 import random
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable
 from heapq import heappush
 from typing import Any, Final
@@ -15,7 +15,7 @@ from bench.trial.execution_record import Execution, Monitor, classify, kinds_of
 from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.faults.plan import Plan
 from bench.trial.guards.handler_timeout import watch_handlers
-from bench.trial.limits import MAX_BURST, LimitError, limit_in_flight
+from bench.trial.limits import MAX_BURST, LimitError, RateGuard, limit_in_flight, name_most_frequent
 from bench.trial.network.latency import (
     default_latency_bound,
     make_sampler,
@@ -147,7 +147,7 @@ class SimulationState:
         # The last record that each position wrote to stable storage
         self.saved: dict[Position, Message] = {}
 
-        # Whether it cannot terminate: messages multiply, or timers fire while no time passes
+        # Whether a guard has stopped it
         self.runaway = False
         self.max_in_flight = limit_in_flight(scenario)
         self.next_census = self.max_in_flight  # queued events at which those in flight are counted
@@ -179,11 +179,19 @@ class SimulationState:
         self.dropped = 0
         self.max_depth = 0
         self.depths = [0] * n
-        self.sent_by = [0] * n
+        self.sent_by = [0] * n  # without heartbeats
+        self.rate_guard = RateGuard(self.scenario, self.now)
         self.draws: dict[Position, dict[Message, int]] = {}
         self.monitor.begin()
 
     # -- guards ------------------------------------------------------------------------------------
+
+    def check_rate(self) -> bool:
+        """Stop the trial if its messages are a storm, and return whether it did."""
+        is_storm = self.rate_guard.is_exceeded(self.count_by_sender(), self.now)
+        if is_storm:
+            self.stop_at_guard(self.rate_guard.describe(self.count_by_kind()))
+        return is_storm
 
     def check_runaway(self, waiting: int, received: int, now: int) -> None:
         """Decide whether the election is a runaway, after `check_interval` events.
@@ -207,7 +215,8 @@ class SimulationState:
         """
         own = self.count_in_flight() + len(self.timers)
         if own > self.max_in_flight:
-            self.stop_at_guard(f"{self.max_in_flight:,} pending messages and timers")
+            mostly = name_most_frequent(self.count_by_kind())
+            self.stop_at_guard(f"{self.max_in_flight:,} pending messages and timers{mostly}")
         elif waiting - own > max(MAX_OTHER_EVENTS, self.max_in_flight):
             queued = f"over {MAX_OTHER_EVENTS:,} heartbeats and suspicions are queued"
             raise LimitError(f"{queued}; use fewer nodes")
@@ -221,6 +230,17 @@ class SimulationState:
     def reached_time(self) -> int:
         """Return the time (ns) up to which all events have been handled."""
         return self.now
+
+    def count_by_sender(self) -> list[int]:
+        """Count the messages that each node has sent, without heartbeats."""
+        return self.sent_by
+
+    def count_by_kind(self) -> Counter[type[Message]]:
+        """Count the messages that were sent."""
+        sent = Counter[type[Message]]()
+        for (kind, _), (messages, _) in self.tallies.items():
+            sent[kind] += messages
+        return sent
 
     def count_in_flight(self) -> int:
         """Count the algorithm's messages in flight, without those of the suite's detector."""

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from bench.regress.sampled.cases import SampledCase, list_periodic_kinds
 from bench.regress.sampled.message_attribution import CauseCountingSimulation
 from bench.regress.sampled.payload import PAYLOAD
+from bench.trial.limits import name_most_frequent
 
 MIN_TRIALS = 20  # also if the counts of a case never vary, since an edit can make them vary
 MAX_TRIALS = 30
@@ -23,6 +24,7 @@ DETAIL = "#"
 # If it did not terminate: after how many messages a limit stopped it, or 0 if it raised an
 # exception, deadlocked or reached the horizon
 UNFINISHED = "#unfinished"
+MOSTLY = "#mostly"  # 1 if the limit stopped it; the words of `name_most_frequent` follow
 DEFECT = "#defect "  # 1 if it had the defect whose name follows
 UPTIME = "#uptime"  # if heartbeats are counted in a window: the fraction of it with a leader
 DOWNTIME = "#downtime"  # then also `downtime_s` of a row, in δ
@@ -77,9 +79,11 @@ class CountSample(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknow
     uptime: Mean | None = None
     downtime: Mean | None = None
     totals: dict[Measure, Totals] | None = None  # a missing one is 0; None in an older baseline
-    # Never stored: the numbers of the trials with each defect, and the messages of a storm
+    # Never stored: the numbers of the trials with each defect, the messages of a storm, and the
+    # words that name the most frequent type in a trial that the limit stopped
     defects: dict[str, list[int]] = {}
     storm: int = 0
+    mostly: str = ""
 
     def __post_init__(self) -> None:
         if self.unfinished > self.trials:
@@ -137,6 +141,8 @@ def count_trial(case: SampledCase, rep: int) -> Counts:
         counts[DEFECT + defect] = 1
     if not has_ended:
         counts[UNFINISHED] = simulation.causes.total() if simulation.is_stopped else 0
+    if simulation.is_stopped:
+        counts[MOSTLY + name_most_frequent(simulation.execution.sent)] = 1
     return counts
 
 
@@ -184,6 +190,7 @@ def make_sample(first: list[Counts], *others: list[Counts]) -> CountSample:
     # One endless trial would add so much variance that no test could find a change
     finished = [seen for seen in trials if UNFINISHED not in seen]
     stops = [int(seen[UNFINISHED]) for seen in trials if UNFINISHED in seen]
+    mostly = [kind.removeprefix(MOSTLY) for kind in chain(*trials) if kind.startswith(MOSTLY)]
     means = {kind: average(kind, finished) for kind in sorted(set(chain(*finished)))}
     counts = {kind: mean for kind, mean in means.items() if not kind.startswith(DETAIL)}
     counts["failed"] = average("failed", trials)
@@ -196,6 +203,7 @@ def make_sample(first: list[Counts], *others: list[Counts]) -> CountSample:
         uptime=means.get(UPTIME),
         downtime=means.get(DOWNTIME),
         defects=list_defects(trials),
+        mostly=mostly[-1] if mostly else "",
     )
 
 

@@ -119,7 +119,8 @@ def describe_failure(trial: TimelineTrial, row: Trial, log: Log) -> tuple[str, s
         what = "nodes never agree on a leader" if has_leader else "no node leads"
         return f"deadlock: {what}", f"{views}; none has set a timer or has a message in flight"
     if simulation.runaway:
-        return "messages or timers multiply until the simulator gives up", f"so far, {views}"
+        stopped = f"it was stopped at the limit of {execution.guard}"
+        return "the election does not end", f"{stopped}; so far, {views}"
     waited = f"{scenario.horizon:,.0f} s"
     if simulation.agreed_leader() is not None:
         views += "; but a timer is still set, or messages other than heartbeats go on"

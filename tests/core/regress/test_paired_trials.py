@@ -170,6 +170,7 @@ def test_one_storm_is_worse_and_an_update_stores_its_real_count(regress):
     storm = BID, f"{BID}; self.rng.random() < 0.03 and [self.send(NEXT, Token(0)) for _ in range(900)]"
     code, said = regress(*storm)
     assert (code, f"WORSE {CASE}: stopped after " in said) == (1, True)
+    assert " messages (mostly Token), " in said
     assert regress(*storm, update=True, because="so")[0] == 0
     assert max(read_baseline(BASELINE).entries[CASE].totals["messages"]) > 900
     assert regress(*storm)[0] == 0

@@ -242,7 +242,7 @@ def test_a_flood_is_stopped_and_the_next_trial_goes_on(name: str, engine: Launch
     flood = msgspec.structs.replace(make_case_scenario("tests.helpers.nodes:Multiplies", 16), delta=0.05)
     (wrong,) = check_trial(one, flood).wrong
     assert wrong.startswith("stopped after ")
-    assert wrong.endswith(f" messages, {max_messages(flood)} by the theorem")
+    assert wrong.endswith(f" messages (mostly Leader), {max_messages(flood)} by the theorem")
     assert check_trial(one, msgspec.structs.replace(flood, algorithm="chang_roberts")).wrong == []
 
 

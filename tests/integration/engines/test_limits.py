@@ -16,6 +16,7 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.errors import BadInputError
 from bench.oracle.theorem_check import arrangement_of, judge_trial
 from bench.report.data.load import load_results
+from bench.trial.limits import RateGuard
 from bench.verify.conformance.invariants import run_and_check
 from tests.helpers.commands import bench
 from tests.helpers.starving import starve
@@ -153,7 +154,8 @@ def test_on_the_wall_clock_messages_arrive_or_the_inbox_was_full(launcher):
 
 def test_more_messages_than_a_log_holds_do_not_hide_the_leader(launcher):
     (scenario,) = plan(CHATTY, nodes=2, horizon="60s")
-    row, _ = run_real(launcher, replace(scenario, limit=0))
+    scenario = replace(scenario, limit=10**6)  # by its rate, it is a storm
+    row, _ = run_real(launcher, scenario)
     simulated = simulate(scenario)
     assert row.log_lost > 0
     assert (row.leader, row.messages, row.is_broken) == (simulated.leader, simulated.messages, False)
@@ -189,7 +191,7 @@ def test_a_node_that_waits_for_a_core_is_not_given_up(monkeypatch):
 
 def test_real_nodes_may_flood_for_n_rounds():
     (scenario,) = plan("bully", nodes=100)
-    assert scenario.limit > 100**3
+    assert not RateGuard(scenario, now=0).is_exceeded([100**2] * 100, now=0)
 
 
 # -- the simulator -------------------------------------------------------------------------------
@@ -266,5 +268,6 @@ def test_a_storm_is_stopped_by_a_named_guard_and_has_no_finite_downtime(engine, 
     (row,) = load_results(tmp_path / "run").trials.itertuples()
     assert (row.broken, row.downtime_s) == (True, math.inf)
     assert "messages multiply forever" in done.stderr
+    assert row.guard.endswith("(mostly Hello)")
     assert f"the limit of {row.guard}" in done.stderr
     assert "horizon" not in done.stdout + done.stderr

@@ -29,7 +29,7 @@ from bench.verify.timeline_options import choose_count, make_search
 from bench.verify.timelines.shrink import LATE_STARTS, Shrinker, shrink, substitute
 from bench.verify.timelines.timeline import CUTS, TAKES_DOWN, Kind, TimedFault
 from bench.verify.timelines.trial import Outcome, TimelineTrial, simulate
-from bench.verify.timelines.wording import describe_timeline
+from bench.verify.timelines.wording import describe_failure, describe_timeline
 from tests import ROOT
 from tests.helpers.commands import bench
 from tests.helpers.external_programs import make_program
@@ -424,3 +424,10 @@ def test_a_program_gets_fewer_timelines_which_find_its_bug(tmp_path):
     _, failed = search_of(program).run(count)
     assert not failed.cluster.node_class.program.recalls  # which would replay all earlier events before each
     assert failed.judge() == Outcome.UNSAFE
+
+
+def test_a_storm_in_a_timeline_is_stopped_and_named():
+    _, failed = search_of("tests.faulty_algorithms.storm:Refusing").run(50)
+    what, details = describe_failure(failed, make_row(failed.make_scenario()), log=None)
+    assert what == "the election does not end"
+    assert "stopped at the limit of 20 messages per link and δ (mostly Expelled)" in details

@@ -5,14 +5,15 @@ import zlib
 from array import array
 from typing import NamedTuple
 
-from algorithms.model import Position
+from algorithms.model import Message, Position
 from bench.engines.processes.control.nodes import Nodes
 from bench.engines.processes.control.overload import OverloadDetector
 from bench.engines.processes.ipc import shared_memory as shm
+from bench.engines.processes.ipc.message_kinds import get_codec
 from bench.engines.processes.ipc.pipe_frames import NodeCommand
 from bench.trial.execution_record import FOREVER, StopReason
 from bench.trial.guards.handler_timeout import LOOK_EVERY
-from bench.trial.limits import limit_messages
+from bench.trial.limits import RateGuard, name_most_frequent
 from bench.trial.scenario import Scenario
 
 MAX_WATCHDOG_NODES = 256  # most idle nodes that are signalled while others exchange messages
@@ -72,6 +73,7 @@ class QuiescenceDetector:
         self.watchdog_time = self.now()
         self.watchdog_traffic: list[int] = []
         self.last_wait: QuiescenceWait | None = None
+        self.rate_guard = RateGuard(scenario, nodes.now())
         self.guard = ""  # that has stopped the trial
         self.overload: OverloadDetector | None = None
 
@@ -180,6 +182,11 @@ class QuiescenceDetector:
     def count_events(self) -> int:
         """Count the messages that have arrived and the timers that have fired."""
         return sum(self.memory.column(shm.RECEIVED)) + sum(self.memory.column(shm.TIMEOUTS))
+
+    def count_by_kind(self) -> dict[type[Message], int]:
+        """Count the messages that all nodes have sent."""
+        kinds = enumerate(get_codec(self.scenario.algorithm).kinds)
+        return {kind: sum(self.memory.column(shm.SENT_BY_KIND + number)) for number, kind in kinds}
 
     def await_quiescence(self, until: float = math.inf, for_quiet: bool = True) -> StopReason:
         """Wait for quiescence, the time `until` (s) or the horizon.
@@ -304,12 +311,13 @@ class QuiescenceWait:
 
     def find_guard(self, reading: Reading) -> str:
         """Return the guard that ends the trial as if at its horizon, or an empty string."""
-        scenario = self.detector.scenario
-        # Messages that multiply would cost each node a whole virtual horizon of CPU time
-        if scenario.virtual_clock and reading.in_flight > limit_messages(scenario):
-            return f"{limit_messages(scenario):,} messages in flight"
+        detector = self.detector
+        scenario = detector.scenario
         if 0 < scenario.limit < self.sent:
-            return f"{scenario.limit:,} messages"
+            return f"{scenario.limit:,} messages{name_most_frequent(detector.count_by_kind())}"
+        sent = [word >> 32 for word in reading.traffic]
+        if detector.rate_guard.is_exceeded(sent, detector.nodes.now()):
+            return detector.rate_guard.describe(detector.count_by_kind())
         return ""
 
     def note_change(self, traffic: list[int]) -> None:
