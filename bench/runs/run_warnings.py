@@ -56,6 +56,8 @@ def explain_overload(rows: Sequence[Trial]) -> str:
     first = min(rows, key=lambda row: row.n)
     invalid = f"{pluralize(len(rows), 'trial is', 'trials are')} invalid"
     advice = "--clock virtual" if first.link_delay else "--clock virtual and a --latency below δ"
+    if first.option_delta != "auto":
+        advice += ", or --delta auto, which measures the δ that this machine needs"
     if any(is_program(row.algorithm) for row in rows):
         advice = "fewer nodes, or a longer --delta"
     return f"n={first.n}: {first.error}, so {invalid}; use {advice}"

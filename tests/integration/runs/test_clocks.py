@@ -254,5 +254,6 @@ def test_an_overload_is_not_blamed_on_the_algorithm(tmp_path):
     )
     assert "this machine was overloaded" in done.stderr
     assert "--clock virtual" in done.stderr
+    assert "--delta auto" in done.stderr
     assert "horizon" not in done.stderr
     assert api.read(tmp_path).trials[["invalid", "broken"]].to_numpy().tolist() == [[True, False]]

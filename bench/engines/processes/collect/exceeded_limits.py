@@ -13,7 +13,8 @@ from bench.trial.scenario import Scenario
 
 def judge_limits(observation: Observation, scenario: Scenario, monitor: Monitor) -> Observation:
     """Return an observation with the reason for its end that the suite's limits imply."""
-    if observation.error.startswith(BEYOND_LIMIT) and monitor.violations:
+    has_failed_node = any(state.after[shm.PENDING] == shm.FAILED for state in observation.nodes)
+    if observation.error.startswith(BEYOND_LIMIT) and has_failed_node and monitor.violations:
         # A node has stopped the trial at once, so the violation came first, and it stands
         guard = "a record's or a term's size"
         return replace(observation, stop=StopReason.HORIZON, error="", guard=guard)

@@ -22,6 +22,7 @@ from bench._support.host.stopwatch import Stopwatch
 from bench._support.host.work_meter import FixedCostMeter, WorkMeter, can_measure_blocking
 from bench.engines.processes.control.local_nodes import LocalNodes
 from bench.engines.processes.control.nodes import ACK_TIMEOUT, SuspendedError, TrialAbortedError
+from bench.engines.processes.control.overload import VirtualOverload
 from bench.engines.processes.control.window_length import choose_window
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc import shared_memory as shm
@@ -49,6 +50,7 @@ class VirtualNodes(LocalNodes):
         due: when each node that is awake next has work, apart from the frames in its inbox.
         frames_due: the earliest time at which those frames can be due.
         undelivered: the frames for each paused node that its inbox had no room for.
+        overload: watches the current trial, if it has heartbeats.
         samplers: of each node's last turn, if the cluster has a user's algorithm.
         turn_timeout: seconds of its own after which a node that has its turn is given up.
     """
@@ -65,6 +67,7 @@ class VirtualNodes(LocalNodes):
         self.due: dict[Position, int] = {}
         self.frames_due = 0
         self.undelivered = defaultdict[Position, bytes](bytes)
+        self.overload: VirtualOverload | None = None
         self.samplers: dict[Position, SleepSampler] = {}
         self.turn_timeout = ACK_TIMEOUT
         self.all_inboxes = select.poll()
@@ -135,6 +138,9 @@ class VirtualNodes(LocalNodes):
         self.window = choose_window(scenario)
         self.has_crash_point = scenario.plan.crash_point is not None
         self.turn_timeout = ACK_TIMEOUT + scenario.horizon
+        self.overload = None
+        if scenario.heartbeats:
+            self.overload = VirtualOverload(self.memory, scenario, self.time)
         super().load(scenario)
 
     def write_network(self, state: NetworkState) -> None:
@@ -201,6 +207,8 @@ class VirtualNodes(LocalNodes):
             end = min(end, self.time + REACTION_NS)
         working = {position for position, due in self.due.items() if due < end}
         self.run_window(sorted(working | unread), end)
+        if self.overload is not None:
+            self.overload.check(self.time, self.paused)
 
     def run_window(self, positions: Iterable[Position], end: int) -> None:
         """Let some nodes work from now until `end`, and move the time to their last event."""
@@ -247,6 +255,8 @@ class VirtualNodes(LocalNodes):
             for report in self.await_reports(running):
                 running.discard(report.position)
                 self.due[report.position] = report.due
+                if self.overload is not None and report.due > report.time:
+                    self.overload.idled.add(report.position)
                 reports.append(report)
             running.difference_update(self.self_crashed)
         return reports
