@@ -55,7 +55,7 @@ def test_a_comment_is_recorded(file, release, table):
 
 def test_another_behaviour_is_refused(release, table):
     append(release, "quorum/raft.py", "Raft.time_until_candidacy = lambda self: 5 + self.id")
-    with pytest.raises(SystemExit, match="raft .*under none: other"):
+    with pytest.raises(SystemExit, match=r"raft .*under none: other"):
         check_and_record(release, [release / "small.toml"], table)
     assert not read_versions(table)
 
