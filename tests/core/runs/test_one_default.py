@@ -118,17 +118,17 @@ def interrupt(stored, out):
     return out
 
 
-def list_results(run):
-    return sorted((it.trial, it.link_delay, it.parameters, it.messages, it.quiet_s) for it in read_rows(run))
+def list_conditions(run):
+    return sorted((it.trial, it.link_delay, it.parameters, it.detector, it.seed, it.ids) for it in read_rows(run))
 
 
 @pytest.mark.parametrize("stored", [RELEASE, OVERVIEW], ids=lambda it: it.name)
 @pytest.mark.parametrize("repeats_flags", [False, True])
-def test_a_plain_run_of_the_last_release_resumes(stored, repeats_flags, tmp_path):
+def test_a_plain_run_of_0_10_resumes_under_its_conditions(stored, repeats_flags, tmp_path):
     run = interrupt(stored, tmp_path / "run")
     _program, _run, *flags, _o, _out = shlex.split(read_manifest(run).command)
     succeed("run", "--resume", "--no-report", *(flags if repeats_flags else ()), "-o", str(run))
-    assert list_results(run) == list_results(stored)
+    assert list_conditions(run) == list_conditions(stored)
 
 
 def test_it_resumes_with_pipes_but_not_with_other_flags(tmp_path):
@@ -137,7 +137,7 @@ def test_it_resumes_with_pipes_but_not_with_other_flags(tmp_path):
     assert "differs from the run to resume" in refusal(*words, str(run), "--resume", "--latency", "20ms")
     assert "differs from the run to resume" in refusal(*words, str(run), "--resume", "--profile", "default")
     succeed(*words, str(run), "--resume", "--profile", "pipes")
-    assert list_results(run) == list_results(RELEASE)
+    assert list_conditions(run) == list_conditions(RELEASE)
 
 
 def test_a_resumed_run_has_no_note_on_the_default_profile(tmp_path):
