@@ -40,8 +40,12 @@ from bench.trial.scenario import Scenario, find_algorithm, is_program
 WORST_FOUND = " worst found"  # begins the name of each case
 WORST_SIZES = (3, 4, 5, 6, 8, 11, 16, 32)  # not only powers of two, so that a formula can be told
 PROGRAM_WORST_SIZES = WORST_SIZES[:5]
+# Every draw is rounded down to 1 ms. As with any random delay, simultaneous messages then arrive in
+# the order in which they were sent. With sorted ids, that makes ZooKeeper send 16,430 messages
+# among 32 nodes. Among the orders that the seed draws for `1ms`, the search found only 4,650
+LOCKSTEP = "uniform:1ms:1.0000005ms"
 # Besides uniform delays up to δ: equal ones, and some that differ by orders of magnitude
-LATENCIES = ("1ms", "lognormal:0.1us:1.5")
+LATENCIES = (LOCKSTEP, "lognormal:0.1us:1.5")
 
 WorstBySize = dict[int, WorstFound]
 

@@ -27,7 +27,7 @@ from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import SIZE, UNFINISHED, CountSample, make_sample
 from bench.regress.show_side_by_side import truncate
 from bench.regress.stored_cases import read_cases
-from bench.regress.worst_cases import WorstCaseJob, check_worst_case, check_worst_cases
+from bench.regress.worst_cases import LOCKSTEP, WorstCaseJob, check_worst_case, check_worst_cases
 from bench.trial.row import SCHEMA
 from tests import ROOT
 from tests.helpers.gate_results import compare_sampled_case, conclude, judge_count
@@ -151,7 +151,7 @@ def test_a_worst_case_that_has_moved_to_other_ids_is_not_better():
 
 
 def test_a_rise_that_needs_equal_link_delays_is_no_noise():
-    stored = WorstFound(600, Election(tuple(range(1, 12)), latency="1ms"))
+    stored = WorstFound(600, Election(tuple(range(1, 12)), latency=LOCKSTEP))
     result = check_worst_case(WorstCaseJob("zookeeper_fle", {" worst found n=11": stored}, False), "all", 11)
     assert (result.worst.messages, judge_case(result).status) == (680, "worse")
 
