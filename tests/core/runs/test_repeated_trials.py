@@ -91,5 +91,9 @@ def test_a_simulation_that_did_not_count_its_leaders_is_the_same_trial(tmp_path,
     newer = repeat_run(older, tmp_path / "newer")
     assert all(row.leaders is None for row in read_rows(older))
     assert all(row.leaders is not None for row in read_rows(newer))
-    with pytest.warns(ElectionBenchWarning, match=r"left out (\d+) of \1 trials"):
-        assert len(join_runs([older, newer]).rows) == len(read_rows(older))
+    # Under loss, the first election of a few trials now ends sooner
+    pairs = list(zip(read_rows(older), read_rows(newer), strict=True))
+    corrected = sum(old.agree_s != new.agree_s for old, new in pairs)
+    assert corrected <= 2
+    with pytest.warns(ElectionBenchWarning, match=f"left out {len(pairs) - corrected} of {len(pairs)} trials"):
+        assert len(join_runs([older, newer]).rows) == len(pairs) + corrected

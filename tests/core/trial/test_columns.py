@@ -93,7 +93,7 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
         max_hop=7 * MS,
     )
     return asdict(row), {
-        "schema": 11,
+        "schema": 12,
         "link_delay": "20ms",
         "run": "written",
         "trial": 7,

@@ -16,7 +16,7 @@ EXAMPLES = [
     *trials(fault="pause:leader,for=1s"),
     *trials(engine="simulate", link_delay="20ms"),
     *trials(algorithm="mine.py:Mine"),
-    *trials(fault="pause:leader,for=1s+pause:leader,for=1s"),
+    *trials(fault="pause:leader,for=1s+pause:leader,for=1s", host="here"),
     *trials(fault="loss:0.3"),
     *trials(fault="slow:node=0,factor=1000", detector="heartbeat:period=50ms,timeout=250ms", stop="horizon"),
 ]
