@@ -39,6 +39,9 @@ SEQUENCE_BITS = 36  # count the scheduled events, and so keep each link FIFO
 RANK_BITS = 24  # the rank of its link, if the seed orders the events
 AFTER_MESSAGES = 1 << (RANK_BITS + SEQUENCE_BITS)  # a timer, which may wait for such a message
 SEQUENCE = (1 << SEQUENCE_BITS) - 1
+# Without a fault, a node on a unidirectional ring hears from one link only, so its rank changes
+# nothing. With ranks, Chang-Roberts among 10,000 nodes takes 1.2 times as long [measured]
+MAX_RANKED_RING = 1000  # nodes
 
 MAX_OTHER_EVENTS = 2 * MAX_BURST  # in the queue, that are not the algorithm's
 RUNAWAY_CHECK_INTERVAL = 100_000  # events; grows with the number of nodes
@@ -135,6 +138,9 @@ class SimulationState:
         # the seed ranks the links: by `source_ranks[source] ^ target_ranks[target]`. The target
         # decides the high bits, so a node handles its events in a row, which the CPU cache likes
         ranked = scenario.n if scenario.has_constant_delays else 0
+        is_one_way = self.node_class.model.topology == "unidirectional ring"
+        if steady and is_one_way and scenario.n > MAX_RANKED_RING:
+            ranked = 0
         self.source_ranks = draw_ranks(self.network, ranked, RANK_BITS // 2)
         self.target_ranks = draw_ranks(self.network, ranked, RANK_BITS)
         self.constant_hop = self.delay() if ranked else 0  # ns, without a matrix or a fault
