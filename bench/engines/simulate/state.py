@@ -76,6 +76,14 @@ def count_own_messages(events: Iterable[QueuedEvent]) -> int:
     return sum(kind not in (Heartbeat, Suspicion) for kind in kinds)
 
 
+def needs_ranks(scenario: Scenario) -> bool:
+    """Return whether the seed has to order the simultaneous events of a trial."""
+    is_one_way = scenario.node_class.model.topology == "unidirectional ring"
+    if scenario.n > MAX_RANKED_RING and is_one_way and scenario.steady:
+        return False
+    return scenario.has_constant_delays
+
+
 def draw_ranks(rng: random.Random, n: int, bits: int) -> list[int]:
     """Draw so many of the `RANK_BITS` for each node."""
     draw = rng.getrandbits
@@ -137,10 +145,7 @@ class SimulationState:
         # No two real links are exactly as fast. So where constant delays make events simultaneous,
         # the seed ranks the links: by `source_ranks[source] ^ target_ranks[target]`. The target
         # decides the high bits, so a node handles its events in a row, which the CPU cache likes
-        ranked = scenario.n if scenario.has_constant_delays else 0
-        is_one_way = self.node_class.model.topology == "unidirectional ring"
-        if steady and is_one_way and scenario.n > MAX_RANKED_RING:
-            ranked = 0
+        ranked = scenario.n if needs_ranks(scenario) else 0
         self.source_ranks = draw_ranks(self.network, ranked, RANK_BITS // 2)
         self.target_ranks = draw_ranks(self.network, ranked, RANK_BITS)
         self.constant_hop = self.delay() if ranked else 0  # ns, without a matrix or a fault
