@@ -4,6 +4,7 @@ A run is refused if something that the user typed would have no cell left. So `-
 out the default size of 3 nodes, and `--dead 3 -n 3,8` is refused.
 """
 
+from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from itertools import product
 from typing import NamedTuple
@@ -17,12 +18,19 @@ from bench.runs.plan.divide_grids import Cell, keep_cells, list_cells
 from bench.runs.plan.every_cut import check_every_cut
 from bench.trial.format_names_and_units import join_names
 
+Namer = Callable[[Sequence[Cell]], str]  # names the cells that are left out
+
 
 class Obstacle(NamedTuple):
     """A cell that cannot run."""
 
     cell: Cell
     error: BadInputError
+
+    @property
+    def option(self) -> str:
+        """Return the flag with which the error begins."""
+        return str(self.error).partition(": ")[0]
 
     @property
     def reason(self) -> str:
@@ -96,29 +104,30 @@ def _select_typed(draft: Draft, cell: Cell) -> Hashable:
 
 
 def _describe_left_out(obstacles: Sequence[Obstacle], kept: Sequence[Draft]) -> Iterator[str]:
-    """Name the sizes and the faults that the run no longer has, and count the other cells."""
+    """Name what the run leaves out because of each option, with the first reason as an example."""
     sizes = {n for draft in kept for n in draft.grid.nodes}
     faults = {fault for draft in kept for fault in draft.grid.faults}
-    of_sizes = list[Obstacle]()
-    of_faults = list[Obstacle]()
-    others = list[Obstacle]()
+    groups = defaultdict[tuple[Namer, str], list[Obstacle]](list)
     for obstacle in sorted(obstacles, key=lambda it: it.cell.n):
+        name = _name_cells
         if obstacle.cell.n not in sizes:
-            of_sizes.append(obstacle)
+            name = _name_sizes
         elif obstacle.cell.fault not in faults:
-            of_faults.append(obstacle)
-        else:
-            others.append(obstacle)
+            name = _name_faults
+        groups[name, obstacle.option].append(obstacle)
+    for (name, _), group in groups.items():
+        yield f"the run leaves out {name([it.cell for it in group])}: {group[0].reason}"
 
-    if of_sizes:
-        names = join_names(list(dict.fromkeys(str(it.cell.n) for it in of_sizes)))
-        yield f"the run leaves out n = {names}: {of_sizes[0].reason}"
-    if of_faults:
-        first, *more = dict.fromkeys(it.cell.fault for it in of_faults)
-        names = f"{first} and {pluralize(len(more), 'other fault')}" if more else first
-        yield f"the run leaves out {names}: {of_faults[0].reason}"
-    if others:
-        algorithm, n, fault = others[0].cell
-        count = pluralize(len({it.cell for it in others}), "cell")
-        example = f"{algorithm} under {fault} at n = {n}"
-        yield f"the run leaves out {count}, such as {example}: {others[0].reason}"
+
+def _name_sizes(cells: Sequence[Cell]) -> str:
+    return f"n = {join_names(list(dict.fromkeys(str(it.n) for it in cells)))}"
+
+
+def _name_faults(cells: Sequence[Cell]) -> str:
+    first, *more = dict.fromkeys(it.fault for it in cells)
+    return f"{first} and {pluralize(len(more), 'other fault')}" if more else first
+
+
+def _name_cells(cells: Sequence[Cell]) -> str:
+    algorithm, n, fault = cells[0]
+    return f"{pluralize(len(set(cells)), 'cell')}, such as {algorithm} under {fault} at n = {n}"

@@ -23,6 +23,13 @@ def test_a_dead_node_leaves_out_what_nobody_typed(capsys):
     ]
 
 
+def test_each_option_gets_its_own_reason(capsys):
+    assert {it.n for it in plan({"algorithms": "bully", "faults": "cut:every", "initiators": "0,4"})} == {5}
+    few, many = capsys.readouterr().err.splitlines()
+    assert "n = 3: --initiators" in few
+    assert "n = 8 and 16: 8 nodes have too many shapes" in many
+
+
 def test_only_the_impossible_cell_is_left_out(capsys):
     flags = {"algorithms": "bully", "faults": "leader-crash,crash:f4"}
     missing = {(n, fault) for n in (3, 5, 8, 16) for fault in ("leader-crash", "crash:f4")}
