@@ -8,13 +8,14 @@ To add such a limit, check it before the run or raise `LimitError`, and list it 
 """
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import zip_longest
 
-from algorithms.model import Message
+from algorithms.model import Message, Periodic
 from bench.errors import ElectionBenchError
 from bench.trial.execution_record import classify
 from bench.trial.failure_detector import Heartbeat, Suspicion
+from bench.trial.faults.spec import read_fault
 from bench.trial.scenario import Scenario
 
 BEYOND_LIMIT = "beyond a limit of the suite"  # begins the error of such a trial
@@ -26,6 +27,8 @@ MAX_BURST = 5_000_000  # events, so that a storm cannot exhaust the memory of a 
 MAX_RATE = 20  # messages that a node may go on sending to each of the n nodes in one δ
 MIN_CAPACITY = 30_000  # messages beyond that rate; three real nodes send them within seconds
 RATE_STEP = 1000  # messages between two checks of the rate
+
+CountKinds = Callable[[], Mapping[type[Message], int]]
 
 
 class LimitError(ElectionBenchError):
@@ -58,7 +61,8 @@ class RateGuard:
 
     Each node has a leaky bucket, which its messages fill and which drains at `MAX_RATE`. Elections
     are bursts, so the buckets together hold far more than all elections of the trial need: n
-    rounds of flooding for each. Heartbeats do not count.
+    rounds of flooding for each. The detector's messages do not count, and n of the algorithm's
+    `Periodic` ones count as one, since all nodes may pass on each heartbeat.
 
     A scenario with a `limit` has that instead.
     """
@@ -71,21 +75,32 @@ class RateGuard:
         self.drain_per_ns = MAX_RATE * n / (beat * 1e9)
         elections = 1 + len(scenario.plan.injections)
         self.capacity = MIN_CAPACITY + max(MESSAGES_PER_LINK, 2 * n) * n**2 * elections
+        # A node that resumes answers all heartbeats of its pause at once, however long that was
+        own = () if read_fault(scenario.fault).pauses else scenario.node_class.messages
+        self.periodic = [kind for kind in own if issubclass(kind, Periodic)]
         self.next_total = math.inf if scenario.limit else RATE_STEP
         # By position, and as of `time` (ns); both are empty before the first step
-        self.sent: Sequence[int] = ()
+        self.sent: Sequence[float] = ()
         self.levels: Sequence[float] = ()
         self.time = now
 
-    def is_exceeded(self, sent: Sequence[int], now: int) -> bool:
-        """Return whether there is a storm, given what each node has sent until `now` (ns)."""
+    def is_exceeded(self, by_node: Sequence[int], now: int, count: CountKinds = dict) -> bool:
+        """Return whether there is a storm, given what each node has sent until `now` (ns).
+
+        That leaves out heartbeats, which the engines only `count` by type.
+        """
+        sent: Sequence[float] = by_node
+        if self.periodic:
+            by_kind = count()
+            each = sum(by_kind.get(kind, 0) for kind in self.periodic) / len(by_node) ** 2
+            sent = [own + each for own in by_node]
         total = sum(sent)
         if total < self.next_total:
             return False
         self.next_total = total + RATE_STEP
         drained = self.drain_per_ns * (now - self.time)
         nodes = zip_longest(self.levels, self.sent, sent, fillvalue=0)
-        self.levels = [max(0, level + count - before - drained) for level, before, count in nodes]
+        self.levels = [max(0, level + after - before - drained) for level, before, after in nodes]
         self.sent = list(sent)
         self.time = now
         return sum(self.levels) > self.capacity
@@ -93,4 +108,5 @@ class RateGuard:
     def describe(self, sent: Mapping[type[Message], int]) -> str:
         """Return the name of this guard, with the most frequent of the types that it counts."""
         counted = {kind: sent[kind] for kind in sent if classify(kind) != "detector"}
+        counted |= {kind: sent.get(kind, 0) // len(self.sent) for kind in self.periodic}
         return f"{MAX_RATE} messages per link and δ{name_most_frequent(counted)}"

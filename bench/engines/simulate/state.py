@@ -199,7 +199,7 @@ class SimulationState:
 
     def check_rate(self) -> bool:
         """Stop the trial if its messages are a storm, and return whether it did."""
-        is_storm = self.rate_guard.is_exceeded(self.count_by_sender(), self.now)
+        is_storm = self.rate_guard.is_exceeded(self.count_by_sender(), self.now, self.count_by_kind)
         if is_storm:
             self.stop_at_guard(self.rate_guard.describe(self.count_by_kind()))
         return is_storm

@@ -72,6 +72,18 @@ def test_fast_heartbeats_allow_fast_retries():
     assert find_stop([1000] * 100, "raft", parameters={"heartbeat": "0.1"}) is None
 
 
+def test_heartbeats_count_only_beyond_flooding():
+    def find_beats_stop(rate, **more):
+        guard = RateGuard(make_scenario("raft", 5, **more), now=0)
+        beat, *_ = guard.periodic or [None]
+        counts = ({beat: rate * deltas} for deltas in range(1, 1001))
+        return any(guard.is_exceeded([0] * 5, at * DELTA_NS, it.copy) for at, it in enumerate(counts, 1))
+
+    assert not find_beats_stop(20 * 5**3)
+    assert find_beats_stop(22 * 5**3)
+    assert not find_beats_stop(22 * 5**3, fault="pause:leader,for=1s")
+
+
 def test_nodes_that_refuse_each_other_are_stopped_long_before_the_horizon():
     """They would send over a million messages until then."""
     scenario = make_scenario(REFUSING, 5, "partition:leader-alone,for=1s", delta=0.05, latency="20ms")

@@ -316,7 +316,7 @@ class QuiescenceWait:
         if 0 < scenario.limit < self.sent:
             return f"{scenario.limit:,} messages{name_most_frequent(detector.count_by_kind())}"
         sent = [word >> 32 for word in reading.traffic]
-        if detector.rate_guard.is_exceeded(sent, detector.nodes.now()):
+        if detector.rate_guard.is_exceeded(sent, detector.nodes.now(), detector.count_by_kind):
             return detector.rate_guard.describe(detector.count_by_kind())
         return ""
 
