@@ -67,7 +67,8 @@ def explain_limit(rows: Sequence[Trial]) -> str:
     """Say in one line which limit of the suite made some trials of an algorithm invalid."""
     first = min(rows, key=lambda row: row.n)
     invalid = f"{pluralize(len(rows), 'trial is', 'trials are')} invalid"
-    return f"{first.algorithm}, n={first.n}: {invalid}, {first.error}"
+    sizes = ",".join(map(str, sorted({row.n for row in rows})))
+    return f"{first.algorithm}, n={sizes}: {invalid}, {first.error}"
 
 
 def format_exclusions(exclusions: Iterable[Excluded]) -> Iterator[str]:

@@ -181,6 +181,8 @@ def _name_direction(change: ComparedValue) -> str:
             return f"too few trials to rule out {more}"
         case Difference.BETTER | Difference.FASTER:
             return fewer
+        case _ if change.is_corrected:
+            return "a change that the suite or the algorithm may have caused in"
         case _:
             return "a change that is no regression in"
 

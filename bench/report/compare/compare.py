@@ -231,4 +231,4 @@ def _excuse(change: ComparedValue, edited: set[str]) -> ComparedValue:
     is_slower = change.verdict is Difference.SLOWER and change.cell.algorithm in edited
     if is_slower or change.verdict is Difference.SAME:
         return change
-    return replace(change, verdict=Difference.CHANGED)
+    return replace(change, verdict=Difference.CHANGED, is_corrected=change.cell.algorithm in edited)

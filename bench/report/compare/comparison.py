@@ -118,6 +118,7 @@ class ComparedValue:
     # `before`, `after` and `ratio` are those of the means
     risen: tuple[int, int] | None = None
     cause: PathChange | None = None  # of a time: the part of its critical path that changed most
+    is_corrected: bool = False  # whether both the suite and the algorithm have changed in its cell
 
     @property
     def severity(self) -> int:

@@ -19,6 +19,7 @@ ONE_CELL = ("algorithm", "parameters", "n", "fault_spec")
 EQUAL_AMONG = {name: it.equal_among for name, it in CONDITION_OPTIONS.items() if it.equal_among}
 EQUAL_AMONG["initiator"] = (*ONE_CELL, "initiated_by", "option_ids")
 EQUAL_AMONG["routing"] = (*ONE_CELL, "topology")
+EQUAL_AMONG["rules"] = ("algorithm", "parameters", "fault_spec")  # the sizes of one curve
 # Two runs may differ in these. They set cells apart only where one run has several values
 LOOSE_CONDITIONS = tuple(sorted(name for name, it in CONDITION_OPTIONS.items() if it.is_loose))
 NO_DELAY = "none"  # the latency of real processes, in a run whose others have a link delay

@@ -109,7 +109,7 @@ def _describe_left_out(obstacles: Sequence[Obstacle], kept: Sequence[Draft]) -> 
     faults = {fault for draft in kept for fault in draft.grid.faults}
     groups = defaultdict[tuple[Namer, str], list[Obstacle]](list)
     for obstacle in sorted(obstacles, key=lambda it: it.cell.n):
-        name = _name_cells
+        name: Namer = _name_cells
         if obstacle.cell.n not in sizes:
             name = _name_sizes
         elif obstacle.cell.fault not in faults:

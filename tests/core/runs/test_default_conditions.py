@@ -134,3 +134,9 @@ def test_a_run_of_an_older_profile_resumes_under_its_stored_conditions(tmp_path)
     assert "differs from the run" in refusal(*resume, "--latency", "20ms")
     succeed(*resume)
     assert list_results(tmp_path / "run") == list_results(RELEASE)
+
+
+def test_compare_names_the_conditions_that_an_older_profile_has_gained(tmp_path):
+    (tmp_path / "mine.toml").write_text(read_example(), encoding="utf-8")
+    succeed("run", "--profile", str(tmp_path / "mine.toml"), "-a", "bully", *FLAGS, str(tmp_path / "run"))
+    assert "--latency differs" in refusal("compare", str(RELEASE), str(tmp_path / "run"))

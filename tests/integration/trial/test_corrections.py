@@ -44,3 +44,10 @@ def test_older_trials_stay_apart_and_blame_no_algorithm(correction, tmp_path, mo
     new = store(tmp_path / "new", examples[0], SCHEMA)
     assert judge(store(tmp_path / "old", examples[0], SCHEMA - 1), new) == (True, True)
     assert judge(store(tmp_path / "again", examples[0], SCHEMA), new) == (False, False)
+
+
+def test_older_sizes_are_named_as_such_beside_newer_ones(tmp_path):
+    (row,) = trials(engine="simulate", link_delay="20ms")[:1]
+    larger = msgspec.structs.replace(row, n=row.n + 1)
+    merged = load_results(store(tmp_path / "old", row, SCHEMA - 1), store(tmp_path / "new", larger, SCHEMA))
+    assert ["before schema" in it for it in merged.trials.sort_values("n")["fault"]] == [True, False]

@@ -239,6 +239,13 @@ SMALL = BULLY._replace(n=3)
             ["Ring: more messages, up to +50%, in 2 of 2 cells (n = 3 to 4: leader-crash, dead 0)"],
         ),
         (
+            [replace(SAMPLED, verdict=Difference.CHANGED, is_corrected=True)],
+            [
+                "Ring: a change that the suite or the algorithm may have caused in messages, +50%, "
+                "in 1 of 1 cell (n = 4: leader-crash, dead 0)"
+            ],
+        ),
+        (
             [replace(SAMPLED, verdict=Difference.UNCLEAR)],
             ["Ring: too few trials to rule out more messages, +50%, in 1 of 1 cell (n = 4: leader-crash, dead 0)"],
         ),
