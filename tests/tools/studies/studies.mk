@@ -50,6 +50,9 @@ study-coverage: setup # how often one run's intervals cover the other runs' medi
 study-virtual-clock: setup # the virtual clock beside the simulator, up to 256 nodes and under load; needs an idle machine
 	$(BIN)/python -m tests.tools.studies.virtual_clock $(ARGS)
 
+study-two-leaders: setup # whether real processes and the simulator have two leaders under the same faults
+	$(BIN)/python -m tests.tools.studies.two_leaders $(ARGS)
+
 study-critical-path: setup # whether the critical path predicts the effect of slower links and longer timers
 	$(BIN)/python -m tests.tools.studies.critical_path $(ARGS)
 
