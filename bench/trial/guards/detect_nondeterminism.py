@@ -9,7 +9,6 @@ import sys
 import time
 import uuid
 import warnings
-from collections.abc import Hashable
 from typing import Any
 
 from algorithms.model import Node
@@ -44,9 +43,18 @@ RANDOM_SOURCES: set[Any] = {
 IDENTITIES: set[Any] = {os.getpid, os.getppid, socket.gethostname, uuid.getnode}
 
 
+def is_hashable_function(value: Any) -> bool:
+    """Return whether a value can be called, and looked up in a set of functions."""
+    try:
+        hash(value)  # its type does not tell: a frozen dataclass may hold a list
+    except TypeError:
+        return False
+    return callable(value)
+
+
 def seeded_alternative(value: Any, name: str) -> str | None:
     """Suggest a seeded replacement for a value, or return None if it needs none."""
-    if not callable(value) or not isinstance(value, Hashable):
+    if not is_hashable_function(value):
         return None
     if name.endswith("()"):
         return "draw from self.rng" if value in list_unseeded() else None

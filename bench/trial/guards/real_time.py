@@ -1,9 +1,7 @@
 """Find where a user's algorithm reads the real time, which the virtual clock does not keep."""
 
-from collections.abc import Hashable
-
 from algorithms.model import Node
-from bench.trial.guards.detect_nondeterminism import REAL_TIME_CLOCKS
+from bench.trial.guards.detect_nondeterminism import REAL_TIME_CLOCKS, is_hashable_function
 from bench.trial.guards.reachable_values import Reference, list_reachable
 
 # Arguments of `time.clock_gettime`, which also reads CPU clocks
@@ -17,5 +15,5 @@ def find_real_time(node_class: type[Node]) -> Reference | None:
 
 def is_real_time(reference: Reference) -> bool:
     value, name, _ = reference
-    is_function = callable(value) and isinstance(value, Hashable)
+    is_function = is_hashable_function(value)
     return (is_function and value in REAL_TIME_CLOCKS) or name.endswith(REAL_TIME_IDS)

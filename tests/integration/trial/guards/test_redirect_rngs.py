@@ -141,3 +141,19 @@ def test_a_run_leaves_the_rngs_of_its_caller_alone(tmp_path: Path, engine: str) 
     before = random.getstate(), np.random.get_state()[1].tolist()
     run(algorithms=algorithm, nodes=3, faults="none", trials=1, engine=engine, out=tmp_path / "run")
     assert (random.getstate(), np.random.get_state()[1].tolist()) == before
+
+
+def test_a_helper_that_cannot_be_hashed_is_searched_like_any_other(tmp_path: Path) -> None:
+    helper = """import dataclasses, random
+
+@dataclasses.dataclass(frozen=True)
+class Pick:
+    values: list
+
+    def __call__(self):
+        return random.choice(self.values)
+
+pick = Pick([0.25, 0.75])"""
+    algorithm = write_bidder(tmp_path, helper, "return pick()")
+    find_algorithm(algorithm)
+    assert algorithm in SHARED_RNGS
