@@ -21,6 +21,7 @@ from bench.trial.execution_record import (
     LeadershipInterval,
     Monitor,
     StopReason,
+    classify,
 )
 from bench.trial.faults.plan import Rest
 from bench.trial.faults.spec import read_fault
@@ -51,6 +52,7 @@ class Availability(NamedTuple):
     failover_s: float | None = None
     downtime_s: float | None = None
     serves_at_end: bool | None = None
+    all_messages: int | None = None
 
 
 class ClusterState:
@@ -189,7 +191,7 @@ class Succession:
 
     Attributes:
         incumbent: the leadership that served last.
-        is_serving: whether it still does.
+        handovers: when, in turn, a leader began to serve and none did any more.
         is_deposed: whether the incumbent has lost office.
         is_excused: whether it has crashed or lost its links to a quorum since it last served.
         disabled_at: when that happened, or when it was paused.
@@ -203,7 +205,7 @@ class Succession:
         self.timeout = timeout
         self.short_tenure = LIVELOCK_TIMEOUTS * timeout
         self.incumbent: LeadershipInterval | None = None
-        self.is_serving = False
+        self.handovers: list[int] = []
         self.is_deposed = False
         self.is_excused = False
         self.disabled_at: int | None = None
@@ -215,9 +217,20 @@ class Succession:
         self.failover: int | None = None
         self.link_failover: int | None = None
 
+    @property
+    def is_serving(self) -> bool:
+        """Return whether a leader serves now."""
+        return len(self.handovers) % 2 == 1
+
+    def measure_service(self, end: int) -> int:
+        """Return for how many ns a leader served between `begin` and `end`."""
+        spans = zip(self.handovers[::2], [*self.handovers[1::2], end], strict=False)
+        return sum(max(0, min(until, end) - max(since, self.begin)) for since, until in spans)
+
     def observe(self, time: int, state: ClusterState, serving: LeadershipInterval | None) -> None:
         """Take note of the state after all changes of one instant."""
-        self.is_serving = serving is not None
+        if self.is_serving != (serving is not None):
+            self.handovers.append(time)
         incumbent = self.incumbent
         if incumbent is not None and incumbent is not serving and not self.is_deposed:
             self.check_health(time, state, incumbent.position)
@@ -332,36 +345,25 @@ def observation_end(execution: Execution, scenario: Scenario) -> int:
     return max(ends)
 
 
-def replay(
-    execution: Execution, scenario: Scenario, begin: int, end: int
-) -> tuple[int, Succession]:
-    """Return for how many ns of an interval a leader served, and the succession of leaders."""
+def replay(execution: Execution, scenario: Scenario, begin: int) -> Succession:
+    """Return the succession of leaders, whose changes count from `begin` (ns)."""
     timing = scenario.heartbeats
     timeout = timing.timeout if timing else HOPS_PER_TIMEOUT * scenario.delta
     succession = Succession(begin, int(timeout * 1e9))
     state = ClusterState(scenario, elects_by_majority(scenario), scenario.node_class.model)
-    served = 0
-    was_served = False
     for time, changes in group_changes(execution.monitor, execution.fired):
         for change in changes:
             state.apply(change)
             _, _, what = change
             if isinstance(what, FiredFault) and what.what == EventKind.CRASH:
                 succession.note_crash(what)
-        serving = state.serving()
-        succession.observe(time, state, serving)
-        # Count the service as lasting until the end, and take back the rest when it stops
-        remaining = max(0, end - max(time, begin))
-        if was_served != (serving is not None):
-            served += -remaining if was_served else remaining
-            was_served = not was_served
-    return served, succession
+        succession.observe(time, state, state.serving())
+    return succession
 
 
 def measure_uptime(execution: Execution, scenario: Scenario, begin: int, end: int) -> int:
     """Return for how many ns of an interval a leader served."""
-    served, _ = replay(execution, scenario, begin, end)
-    return served
+    return replay(execution, scenario, begin).measure_service(end)
 
 
 def find_service_start(execution: Execution, scenario: Scenario) -> int | None:
@@ -379,6 +381,15 @@ def find_service_start(execution: Execution, scenario: Scenario) -> int | None:
     return max(joined[quorum - 1], leadership.begin, execution.counted_from)
 
 
+def count_all_messages(execution: Execution, succession: Succession) -> int | None:
+    """Return the cost of a trial's downtime in messages, or None if that has not ended."""
+    if execution.outage_traffic is None or not succession.is_serving:
+        return None
+    counted = (kind for kind in execution.sent if classify(kind) in ("election", "announcement"))
+    messages = sum(execution.sent[kind] for kind in counted)
+    return messages + execution.outage_traffic.count(succession.handovers)
+
+
 def measure_availability(execution: Execution, scenario: Scenario) -> Availability:
     """Compute the availability columns; all are None if the history has gaps."""
     if execution.history_is_partial:
@@ -389,11 +400,11 @@ def measure_availability(execution: Execution, scenario: Scenario) -> Availabili
     is_uncontested = len(monitor.intervals) == len(monitor.open_intervals) == 1
     if is_uncontested and not execution.fired and not monitor.past_views:
         since = find_service_start(execution, scenario)
-        served = 0 if since is None else max(0, end - since)
-        succession = Succession(end, 0)
-        succession.is_serving = since is not None
+        succession = Succession(execution.counted_from, 0)
+        succession.handovers = [] if since is None else [since]
     else:
-        served, succession = replay(execution, scenario, execution.counted_from, end)
+        succession = replay(execution, scenario, execution.counted_from)
+    served = succession.measure_service(end)
     if ends_in_deadlock(execution, scenario) and not succession.is_serving:
         # Its downtime lasts, and must not score better than nodes that try until the horizon
         observed = max(observed, int(scenario.horizon * 1e9))
@@ -408,7 +419,8 @@ def measure_availability(execution: Execution, scenario: Scenario) -> Availabili
         failover_s=None if failover is None else failover / 1e9,
         downtime_s=(observed - served) / 1e9,
         serves_at_end=succession.is_serving,
+        all_messages=count_all_messages(execution, succession) if served < observed else None,
     )
     if execution.guard:  # the sooner a storm is stopped, the better it would score
-        return measured._replace(availability=None, downtime_s=None)
+        return measured._replace(availability=None, downtime_s=None, all_messages=None)
     return measured

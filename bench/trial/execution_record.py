@@ -17,6 +17,7 @@ from algorithms.reelection import Newer
 from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.faults.spec import read_fault
 from bench.trial.network.link_sets import Links
+from bench.trial.outage_traffic import OutageTraffic
 
 FOREVER = 1 << 62
 # For the suite's own messages, if an algorithm uses the plain name. Runs store these: keep them
@@ -443,6 +444,7 @@ class Execution(msgspec.Struct, kw_only=True):
     error: str = ""  # the exception that a node raised
     sent: dict[type[Message], int] = {}  # messages by kind, including those of the detector
     bytes: dict[type[Message], int] = {}  # the same, encoded
+    outage_traffic: OutageTraffic | None = None  # None if a log has gaps
     sent_by_node: int = 0  # messages of the busiest node
     duplicated: int = 0  # by the transport
     dropped: int = 0  # by the transport

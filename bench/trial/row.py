@@ -210,6 +210,8 @@ class Trial(Row, kw_only=True):
     withheld: str = ""  # the `Withheld` that puts its failure to elect outside the model
     # The longest wait of a handler that the virtual clock could only sample, if it was long
     unattributed_s: float | None = None
+    # `messages`, plus the heartbeats and suspicions of the downtime: see `outage_traffic.py`
+    all_messages: int | None = None
     # Not one column, but one for each node property: the leader's values by `leader_column`
     leader_values: dict[str, float] = {}
 

@@ -17,9 +17,9 @@ def make_simulation(scenario: Scenario, observer: Observer | None = None) -> Sim
     """Create the simulation of a trial.
 
     It is a `FastSimulation` if there is no fault, no observer, no CPU model, no latency matrix,
-    and no node that acts in `init`.
+    no overlay, and no node that acts in `init`.
     """
-    if scenario.steady and observer is None and not scenario.cpu:
+    if scenario.steady and observer is None and not scenario.cpu and not scenario.is_overlay:
         fast_class = direct_send_class(scenario)
         if fast_class is not None:
             fast = FastSimulation(scenario, fast_class)

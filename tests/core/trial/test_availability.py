@@ -250,7 +250,7 @@ def test_the_shortcut_for_one_leader_agrees_with_the_replay(algorithm: str) -> N
     scenario = make_scenario(algorithm, 7, initiators="one")
     execution = Simulate().run(scenario)
     columns = measure_availability(execution, scenario)
-    served, _ = replay(execution, scenario, execution.counted_from, execution.end)
+    served = replay(execution, scenario, execution.counted_from).measure_service(execution.end)
     assert 0 < columns.availability == served / execution.end < 1
 
 

@@ -32,6 +32,7 @@ from bench.services.workload.server_observer import Ensemble
 from bench.trial.execution_record import FOREVER, FiredFault, StopReason, kinds_of
 from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.measure_row import make_row
+from bench.trial.outage_traffic import OutageTraffic
 from bench.trial.row import COLUMNS
 from bench.trial.scenario import CpuCosts, CpuModel, Scenario
 from tests.helpers.fake_runs import make_trial
@@ -75,6 +76,8 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
     monitor.fire(350 * MS, position=2)
     history.elect(355, leader=2, voters=[2])
     history.follow(362, leader=2, nodes=[0])
+    traffic = OutageTraffic()
+    traffic.heartbeats.update({100 * MS: 5, 330 * MS: 10, 362 * MS: 9})
     row = history.row(
         end=400,
         began=100 * MS,
@@ -84,6 +87,7 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
         planned=1,
         sent={Election: 5, Ok: 2, Coordinator: 3, Newer: 1, Heartbeat: 20, Suspicion: 4},
         bytes={Election: 50, Ok: 10, Coordinator: 24, Newer: 6, Heartbeat: 200, Suspicion: 32},
+        outage_traffic=traffic,
         sent_by_node=7,
         received=25,
         lost=10,
@@ -145,6 +149,7 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
         "epochs": 1,
         "timeouts": 1,
         "messages": 5 + 2 + 3 + 1,
+        "all_messages": 11 + 5 + 10,
         "announcements": 3 + 1,  # `Newer` is one, too
         "bytes": 50 + 10 + 24 + 6,
         "detector_messages": 20 + 4,

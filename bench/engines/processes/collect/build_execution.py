@@ -17,6 +17,7 @@ from bench.engines.processes.collect.message_accounting import (
     records_of,
 )
 from bench.engines.processes.collect.missed_crashes import has_missed_crash, was_down
+from bench.engines.processes.collect.outage_traffic import read_outage_traffic
 from bench.engines.processes.collect.pause_ends import find_pause_end
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.launcher_protocol import NodeState, Observation
@@ -313,6 +314,7 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
         error=observation.error,
         sent=sent,
         bytes=sizes,
+        outage_traffic=read_outage_traffic(observation, scenario),
         sent_by_node=max(sum(words[word] for word in election_words) for words in counts),
         received=deliveries.received,
         dropped=dropped,

@@ -108,6 +108,8 @@ def read_columns(row):
     columns["fault_log"] = re.sub(r" after [\d.]+s", "", row.fault_log)
     # A fraction of a short time would magnify an instant
     columns["availability"] = (row.availability or 0.0) * row.observed_s
+    # Omega's first leader serves at once, or after the instant in which real processes start
+    columns["all_messages"] = row.all_messages or 0
     return columns
 
 
@@ -121,6 +123,8 @@ def expect_columns(simulated, scenario):
         tolerance = INSTANT_NS / 1e9 if isinstance(value, float) else 0
         if column in HEARTBEAT_COUNTS and scenario.heartbeats:
             tolerance = 3 * scenario.n * (scenario.n - 1)  # three periods in which each node sends to all
+        elif column == "all_messages" and scenario.heartbeats:
+            tolerance = 2 * scenario.n - 1  # one round of the detector's heartbeats
         elif column == "counted_s" and value:
             tolerance = 3 * simulated.heartbeat_s  # as for the heartbeats that it counts
         elif column == "timeouts" and scenario.own_heartbeat:
