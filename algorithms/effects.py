@@ -7,6 +7,8 @@ from typing import final
 
 import msgspec
 
+from algorithms.node_clock import NoClockError, NodeClock
+
 # Algorithms compare ids; they are unique and at least 1
 Id = int
 # A node's own label for one of its links
@@ -35,6 +37,14 @@ class Periodic(Message, frozen=True, gc=False):
     """A message that is sent regularly, forever.
 
     It is counted as failure detection, never as part of the election.
+    """
+
+
+class Segment(Message, frozen=True, gc=False):
+    """What a simulated TCP sends for its own sake: to open, acknowledge, repeat or close.
+
+    It meets the links' faults and takes their time, but it is in no count, is no heartbeat, and
+    never keeps a trial from settling. So the model of its class needs a `Pulse`. It is not public.
     """
 
 
@@ -121,10 +131,11 @@ def checked_election(leader: Id, term: int) -> tuple[Id, int]:
 
 
 class Surroundings(msgspec.Struct, frozen=True):
-    """What a node knows about its links and the nodes behind them; None for what it may not."""
+    """A node's clock, and what it knows of its links and neighbours; None for what it may not."""
 
     delays: dict[Port, float] | None
     properties: dict[str, dict[Port, float]] | None
+    clock: NodeClock | None = None
 
 
 class View(msgspec.Struct, frozen=True):
@@ -137,7 +148,7 @@ class View(msgspec.Struct, frozen=True):
         n: number of nodes in its system, or None if that is not known.
         seed: seeds `Node.rng`.
         diameter: most hops between two nodes of its system, or None if that is not known.
-        surroundings: what `delays` and `of_neighbours` return; for engines.
+        surroundings: what `clock`, `delays` and `of_neighbours` return; for engines.
     """
 
     id: Id | None
@@ -146,6 +157,13 @@ class View(msgspec.Struct, frozen=True):
     seed: str
     diameter: int | None = None
     surroundings: Surroundings | None = None
+
+    @property
+    def clock(self) -> NodeClock:
+        """Return the clock behind `Node.now`."""
+        if self.surroundings is None or self.surroundings.clock is None:
+            raise NoClockError
+        return self.surroundings.clock
 
     @property
     def delays(self) -> dict[Port, float]:

@@ -3,7 +3,7 @@
 import random
 import re
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Self, overload
 
 from msgspec.structs import replace
 
@@ -38,6 +38,7 @@ from algorithms.theorem import Claims, Model, NamedVariant, Pulse
 EVENTS = ("init", "on_start", "on_timeout", "on_suspect", "on_trust", "on_recover")
 # The methods that only engines call, with the number of their arguments
 ENGINE_METHODS = {"deliver": 5, "fire": 2, "port_to": 2}
+YIELDING_NAMES = frozenset({"now", "_delta_s", "_release"})  # an algorithm may use them otherwise
 VARIADIC = 4  # code flag of a function that takes *args
 # Code flags of generators and coroutines, whose body a call does not run
 UNSTARTED = 0x20 | 0x80 | 0x200
@@ -60,6 +61,21 @@ def _normalized(name: str) -> str:
     return name.replace("_", "").lower()
 
 
+class _Computed:
+    """A property that gives way to an algorithm's own attribute of the same name."""
+
+    def __init__(self, compute: Callable[[Any], float]) -> None:
+        self.compute = compute
+        self.__doc__ = compute.__doc__
+
+    @overload
+    def __get__(self, node: None, owner: type) -> Self: ...
+    @overload
+    def __get__(self, node: "Node", owner: type) -> float: ...
+    def __get__(self, node: "Node | None", owner: type) -> Self | float:
+        return self if node is None else self.compute(node)
+
+
 class Node:
     """A node of an algorithm.
 
@@ -72,6 +88,7 @@ class Node:
     Attributes:
         label: the algorithm's name in reports; by default the name of its file, capitalised.
         id, ports, n: the node's `View`.
+        now: the time on its own clock, in delta.
         leader: the leader that it follows; 0 if it knows only that it does not lead itself.
         epoch: number of the election that it takes part in, from 1; engines use it to count
             elections.
@@ -91,6 +108,7 @@ class Node:
     # With these slots the simulator takes 0.95 (n = 10,000) and 0.92 (50,000) of the time;
     # subclasses need none
     __slots__ = (
+        "__due",
         "_rng",
         "armed",
         "circle",
@@ -224,6 +242,7 @@ class Node:
         settings = {*parent.parameters, *declared_properties(parent)}
         defaults = {name for name in names & settings if is_plain(own[name])}
         overridden = names.intersection(dir(parent)) - {"label", *defaults}
+        overridden -= {name for name in YIELDING_NAMES if parent._lacks(name)}
         if "claims" in own or all(name.startswith("__") for name in overridden):
             return
         if hasattr(parent, "claims"):
@@ -266,6 +285,8 @@ class Node:
         self.circle: tuple[Id, ...] = ()
         self.place = 0
         self._rng: random.Random | None = None
+        # When each timer is due (in delta); None until the node reads `now`, as most never do
+        self.__due: dict[str, float] | None = None
         for name, value in parameters.items():
             setattr(self, name, value)
         self.init()
@@ -278,6 +299,23 @@ class Node:
     @term.setter
     def term(self, term: int) -> None:
         self.epoch = term
+
+    @_Computed
+    def now(self) -> float:
+        """Return the time on the node's own clock, in delta.
+
+        It is fixed during an event, never goes back, and has reached a timer that fires.
+        """
+        now = self.view.clock.read(self.view.id)
+        if self.__due is None:
+            timers = [effect for effect in self.effects if type(effect) is SetTimer]
+            self.__due = {timer.name: now + timer.delay for timer in timers}
+        return now
+
+    @_Computed
+    def _delta_s(self) -> float:
+        """Return the length of delta in seconds."""
+        return self.view.clock.delta_ns / 1e9
 
     @property
     def rng(self) -> random.Random:
@@ -332,7 +370,16 @@ class Node:
     def fire(self, name: str) -> None:
         """Fire the timer `name`; called by engines."""
         self.armed -= {name}
+        if self.__due is not None:
+            # Engines round delays to whole ns, so the clock itself may fall short of the timer
+            self.view.clock.read(self.view.id, at_least=self.__due.pop(name, 0.0))
         self.on_timeout(name)
+
+    def _release(self) -> None:
+        """Release what this instance holds; engines call it once, when its trial is over.
+
+        In a simulation that includes instances that crashed. A real node that is killed cannot.
+        """
 
     # -- effects -----------------------------------------------------------------------------------
 
@@ -355,6 +402,8 @@ class Node:
         delay = checked_delay(name, delay)
         if name not in self.armed:
             self.armed |= {name}
+        if self.__due is not None:
+            self.__due[name] = self.view.clock.read(self.view.id) + delay
         self.effects.append(SetTimer(name, delay))
 
     def cancel_timer(self, *names: str) -> None:
@@ -397,7 +446,7 @@ class Node:
         self.effects.append(Save(record))
 
 
-NODE_NAMES = frozenset({*dir(Node), *Node.__annotations__})
+NODE_NAMES = frozenset({*dir(Node), *Node.__annotations__}) - YIELDING_NAMES
 
 
 # Not a method, since a new name of `Node` could clash with one of a user's class

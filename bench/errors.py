@@ -20,6 +20,10 @@ class BadInputError(ElectionBenchError):
     """
 
 
+class ReadsClockError(BadInputError):
+    """The model checker cannot go on, because a node reads `self.now`."""
+
+
 class LoadError(ElectionBenchError, ValueError):
     """A file that the user named is missing or cannot be loaded."""
 

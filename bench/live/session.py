@@ -71,7 +71,8 @@ class LiveSession:
         if "delta" in self.engine.options:  # the engine runs algorithms, not real systems
             node_class = find_algorithm(self.algorithm)
             self.model = node_class.model
-            self.classes = {name: classify(kind) for kind, name in name_kinds(node_class).items()}
+            classes = {name: classify(kind) for kind, name in name_kinds(node_class).items()}
+            self.classes = {name: it for name, it in classes.items() if it != "segment"}
             self.paces = choose_paces(self.model, first.nodes[0], options)
 
         self.changed = Condition()  # guards the fields below, and signals a new view

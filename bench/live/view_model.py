@@ -144,7 +144,9 @@ class LiveViewModel:
 
     def note_message(self, event: Event) -> SentMessage | None:
         """Record a sent message. Return it, or None if the page does not show it."""
-        if self.classes.get(event.kind) == "detector":
+        if event.kind not in self.classes:  # a segment
+            return None
+        if self.classes[event.kind] == "detector":
             if not self.show_heartbeats:
                 return None
             kind = HEARTBEAT_KIND

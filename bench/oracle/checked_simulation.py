@@ -207,7 +207,7 @@ def relabel_ports(scenario: Scenario) -> Simulation:
     """Build a fault-free simulation whose ports have random labels, in another order."""
     simulation = CheckedSimulation(scenario)
     rng = random.Random(f"{scenario.seed}/labels")
-    around = NetworkView(scenario, scenario.node_class)
+    around = NetworkView(scenario, scenario.node_class, simulation.runtime)
     nodes = {position: node for position, node in enumerate(simulation.nodes) if node is not None}
     labels = dict[Position, dict[Port, Port]]()  # by position and original label
     for position, node in nodes.items():
@@ -229,4 +229,6 @@ def relabel_ports(scenario: Scenario) -> Simulation:
         other.circle = node.circle
         other.place = node.place
         simulation.nodes[position] = other
+        if simulation.runtime.release_hook:
+            simulation.runtime.keep(other)
     return simulation

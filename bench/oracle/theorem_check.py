@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, TypeAlias
 import msgspec
 from msgspec.structs import replace
 
+from algorithms.effects import Segment
 from algorithms.model import Arrangement, Claims, Node, Periodic, Position
 from algorithms.parameter import declared_properties
 from bench.engines.simulate.run_trial import Simulate
@@ -41,7 +42,7 @@ def claims_of(node_class: type[Node]) -> Claims:
 
 def sends_only_heartbeats(node_class: type[Node]) -> bool:
     """Return whether an election has no messages of its own, so that only a rate describes it."""
-    return all(issubclass(message, Periodic) for message in node_class.messages)
+    return all(issubclass(message, Periodic | Segment) for message in node_class.messages)
 
 
 def delta_of(algorithm: str, engine: str) -> float:

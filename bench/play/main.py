@@ -15,7 +15,7 @@ import msgspec
 from bench._support.atomic_write import replace_file
 from bench._support.shared_paths import share_json
 from bench.engines.extremes.searched_ids import arrange_ids
-from bench.errors import BadInputError, reading
+from bench.errors import BadInputError, ReadsClockError, reading
 from bench.live.main import open_page
 from bench.live.private_http_server import PageResponse, PageServer, RequestRefusedError
 from bench.play.game import Game, explain_messages
@@ -25,10 +25,14 @@ from bench.play.search import MAX_SEARCHED, Search
 from bench.play.smaller_games import Setup
 from bench.trace.player import fill_template
 from bench.trial.format_names_and_units import algorithm_label
+from bench.trial.resolve import is_users_code
 from bench.trial.scenario import trial_seed
 from bench.verify.describe_search_limits import describe_varied
 from bench.verify.options import VerifyOptions, make_system
+from bench.verify.replay_walk_shrink import find_by_random_walks
 
+PROBE_WALKS = 10
+PROBE_STEPS = 60
 SEARCH_BATCH = 100  # positions searched per hold of the lock
 MAX_PAGE_BYTES = 2_000_000  # for a standalone page
 SYSTEMS_REPORT = "../systems/report.html"  # solved levels link to this report, if it exists
@@ -43,6 +47,8 @@ def make_game(options: VerifyOptions, in_term: str = IN_TERM) -> Game:
     with reading("--ids"):
         seed = trial_seed(options.seed, n, 0)
         ids = arrange_ids(options.ids, algorithm, n, seed)
+    if is_users_code(algorithm):  # refuse one that reads its clock now, not in the browser
+        find_by_random_walks(make_system(options, algorithm, ids), PROBE_WALKS, 1, PROBE_STEPS)
     return Game(make_system(options, algorithm, ids), in_term)
 
 
@@ -83,8 +89,11 @@ class GamePage:
             return PageResponse("text/html; charset=utf-8", self.render().encode())
         if not path.isdecimal():
             raise RequestRefusedError("there is no such page")
-        with self.lock:
-            scene = self.game.describe_position(int(path))
+        try:
+            with self.lock:
+                scene = self.game.describe_position(int(path))
+        except ReadsClockError as error:
+            raise RequestRefusedError(str(error)) from None
         return PageResponse("application/json", msgspec.json.encode(scene))
 
     def render(self) -> str:
@@ -142,6 +151,8 @@ class GamePage:
         try:
             if not self.finish(self.game.search):
                 advice = self.find_smaller()
+        except ReadsClockError as error:
+            click.echo(error, err=True)
         finally:
             self.game.finishes_with = advice
 

@@ -147,7 +147,7 @@ def _describe_endless(log: Log, outage: Part) -> Iterator[str]:
     yield f"No leader from {start} until the trial ended, and so no critical path."
     kinds = {event.message: event.kind for event in log.events if event.what == EventKind.SEND}
     drops = (it for it in log.events if it.what == EventKind.DROP and it.time >= outage.begin)
-    lost = [it for it in drops if log.classes.get(kinds.get(it.message, "")) != "detector"]
+    lost = [it for it in drops if not log.is_background(kinds.get(it.message, ""))]
     if lost:
         last = lost[-1]
         link = f"from {log.scenario.ids[last.node]} to {log.scenario.ids[last.peer]}"
@@ -172,7 +172,7 @@ def describe_messages(log: Log) -> Iterator[str]:
         return
     sends = (event for event in log.events if event.what == EventKind.SEND)
     counts = Counter(event.kind for event in sends if event.time >= log.counted_from)
-    own = {kind: it for kind, it in counts.most_common() if log.classes.get(kind) != "detector"}
+    own = {kind: it for kind, it in counts.most_common() if not log.is_background(kind)}
     if own:
         listed = ", ".join(f"{count:,} {kind}" for kind, count in own.items())
         yield f"Messages by type: {listed}"

@@ -105,7 +105,7 @@ def make_diagram_data(log: Log) -> DiagramData:
     """Return the content of a trial's space-time diagram, without heartbeats."""
     scenario = log.scenario
     path = find_critical_path(log)
-    events = log.non_heartbeat_events
+    events = log.list_events_without(log.heartbeats)
     if not log.timeless:  # over seconds, the timers of heartbeats would crowd out all else
         events = [event for event, _ in describe_without_heartbeats(log, path)]
     last = log.events[-1].time if log.events else 0

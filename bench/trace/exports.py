@@ -7,8 +7,9 @@ import msgspec
 
 from algorithms.model import Position
 from bench._support.shared_paths import share_json
-from bench.trace.narration import describe_events
+from bench.trace.narration import describe_events, find_hidden_segments
 from bench.trace.spans import list_spans
+from bench.trial.critical_path.find_path import find_critical_path
 from bench.trial.events import Log
 from bench.trial.execution_record import EventKind
 
@@ -19,12 +20,21 @@ TraceEntry = dict[str, Any]  # of the Trace Event Format: `ph` is its type, `ts`
 MAX_SLICE_NS = 1000
 
 
+def _remove_hidden_segments(log: Log) -> Log:
+    """Return a log with only those segments that are on its critical path."""
+    if not log.segments:
+        return log
+    hidden = find_hidden_segments(log, find_critical_path(log))
+    return msgspec.structs.replace(log, events=log.list_events_without(hidden))
+
+
 def format_perfetto(log: Log) -> bytes:
     """Return a trial in the Trace Event Format (JSON), for Perfetto and chrome://tracing.
 
     Each node is a process. A slice is the handling of an event, a flow is a message, and an
     asynchronous slice is an interval in which a node led, was paused or was down.
     """
+    log = _remove_hidden_segments(log)
     about = {
         "algorithm": log.scenario.algorithm,
         "fault": log.scenario.fault,
@@ -123,6 +133,7 @@ def format_shiviz(log: Log) -> str:
 
     The first line is the regular expression with which ShiViz parses the others.
     """
+    log = _remove_hidden_segments(log)
     clocks: dict[Position, VectorClock] = {}
     sent: dict[tuple[Position, int], VectorClock] = {}  # the sender's clock, by message
     lines = [SHIVIZ_PATTERN, ""]

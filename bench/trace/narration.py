@@ -81,31 +81,39 @@ def group_steps(described: Iterable[DescribedEvent]) -> list[list[DescribedEvent
 def describe_without_heartbeats(log: Log, path: CriticalPath) -> list[DescribedEvent]:
     """Describe a trial's events. If it has heartbeats, omit them and timers that do no more.
 
-    Those that its critical path names stay.
+    The same goes for segments. Those that its critical path names stay.
     """
     # Of a row of ticks, the last one is enough
     ticks = groupby(
         _list_critical(log, path, PartKind.TIMER), lambda event: (event.node, event.text)
     )
     timers = {id([*alike][-1]) for _, alike in ticks}
-    hidden = find_hidden_heartbeats(log, path)
-    events = [it for it in log.events if it.what not in MESSAGE_EVENTS or it.message not in hidden]
+    hidden = find_hidden_heartbeats(log, path) | find_hidden_segments(log, path)
+    events = log.list_events_without(hidden)
     steps = group_steps(describe_events(events, log.scenario.ids))
 
     def is_idle(last: Event) -> bool:
         return last.what == EventKind.TIMER and id(last) not in timers
 
-    if log.heartbeats:
+    if log.heartbeats or log.segments:
         steps = [step for step in steps if not is_idle(step[-1][0])]
     return list(chain.from_iterable(steps))
 
 
 def find_hidden_heartbeats(log: Log, path: CriticalPath) -> frozenset[tuple[Position, int]]:
-    """Return the ids of the heartbeats that the critical path names neither as hops nor as lost."""
+    """Return the ids of the heartbeats that are not on the critical path."""
+    return log.heartbeats - _find_critical_messages(log, path)
+
+
+def find_hidden_segments(log: Log, path: CriticalPath) -> frozenset[tuple[Position, int]]:
+    """Return the ids of the segments that are not on the critical path, which no view shows."""
+    return log.segments - _find_critical_messages(log, path)
+
+
+def _find_critical_messages(log: Log, path: CriticalPath) -> set[tuple[Position, int]]:
+    """Return the ids of the messages that the critical path names as hops or as lost."""
     lost = [send for part in path.parts for send in part.lost]
-    return log.heartbeats - {
-        it.message for it in (*_list_critical(log, path, PartKind.LINK), *lost)
-    }
+    return {it.message for it in (*_list_critical(log, path, PartKind.LINK), *lost)}
 
 
 def _list_critical(log: Log, path: CriticalPath, kind: PartKind) -> list[Event]:

@@ -15,6 +15,7 @@ from bench.trace.causes import describe_two_leaders
 from bench.trace.narration import (
     DescribedEvent,
     describe_events,
+    find_hidden_segments,
     format_step,
     group_steps,
     group_violations,
@@ -95,7 +96,8 @@ class PlaybackBuilder:
         self.flights = list[Flight]()
         self.cuts = list[LinkCut]()
         self.jumps = defaultdict[str, list[int]](list)
-        self.kinds = {kind: place for place, kind in enumerate(log.classes)}
+        named = [kind for kind, it in log.classes.items() if it != "segment"]
+        self.kinds = {kind: place for place, kind in enumerate(named)}
         self.setup = 0  # steps before the measured election
         self.shown = dict[int, int]()  # the step that shows an event, by the number of the event
         self.changes = list[tuple[Event, int]]()  # the events that may change who leads, with steps
@@ -118,7 +120,7 @@ class PlaybackBuilder:
         for number in sorted(self.states):
             self.unseen[log.events[number].node].append(number)
 
-        # Heartbeats: when a node sent them, and the description of each that arrived
+        # Heartbeats: when a node sent them or segments, and the description of each that arrived
         self.heartbeat_sends = set[tuple[Position, int]]()
         self.causes = dict[tuple[Position, int], str]()
         self.find_heartbeats()
@@ -126,10 +128,12 @@ class PlaybackBuilder:
     def find_heartbeats(self) -> None:
         """Index the heartbeats, which are shown only if they cause a reaction."""
         hidden = self.log.heartbeats
+        background = hidden | self.log.segments
         texts = dict[tuple[Position, int], str]()
         for event in self.log.events:
             if event.what == EventKind.SEND and event.message in hidden:
                 texts[event.message] = event.text
+            if event.what == EventKind.SEND and event.message in background:
                 self.heartbeat_sends.add((event.node, event.time))
         for event in self.log.events:
             if event.what == EventKind.RECEIVE and event.message in texts:
@@ -140,7 +144,8 @@ class PlaybackBuilder:
         """Build the playback."""
         log = self.log
         numbers = {id(event): number for number, event in enumerate(log.events)}
-        moments = group_steps(describe_events(log.non_heartbeat_events, self.ids))
+        hidden = log.heartbeats | find_hidden_segments(log, self.path)
+        moments = group_steps(describe_events(log.list_events_without(hidden), self.ids))
         before = 0
         for place, moment in enumerate(moments):
             first, _ = moment[0]
@@ -345,7 +350,7 @@ class PlaybackBuilder:
     def send(self, event: Event) -> None:
         """Add a message in flight, which counts as undelivered until its delivery is seen."""
         number = len(self.steps)
-        is_of_detector = self.log.classes.get(event.kind) == "detector"
+        is_background = self.log.is_background(event.kind)
         flight = Flight(
             source=event.node,
             target=event.peer,
@@ -353,7 +358,7 @@ class PlaybackBuilder:
             ended=number + STEPS_TO_FADE,
             kind=self.kinds.setdefault(event.kind, len(self.kinds)),
             text=message_label(event.text),
-            counts=event.time >= self.log.counted_from and not is_of_detector,
+            counts=event.time >= self.log.counted_from and not is_background,
         )
         self.flights.append(flight)
         self.in_flight[event.message] = flight

@@ -12,6 +12,7 @@ from typing import Any
 
 import msgspec
 
+from algorithms.effects import Segment
 from algorithms.model import Announcement, Id, Message, Model, Node, Periodic, Position
 from algorithms.reelection import Newer
 from bench.trial.failure_detector import Heartbeat, Suspicion
@@ -20,6 +21,7 @@ from bench.trial.network.link_sets import Links
 from bench.trial.outage_traffic import OutageTraffic
 
 FOREVER = 1 << 62
+BACKGROUND_CLASSES = ("detector", "segment")  # of messages that are no part of an election
 # For the suite's own messages, if an algorithm uses the plain name. Runs store these: keep them
 QUALIFIED_NAMES: dict[type[Message], str] = {
     Newer: "reelection.Newer",
@@ -465,6 +467,8 @@ class Execution(msgspec.Struct, kw_only=True):
     live: tuple[Position, ...] = ()  # positions that were up at the end
     # What each position drew, if the algorithm declares a message for that; None if unknown
     draws: dict[Position, tuple[int, ...]] | None = {}
+    # When each node's own clock showed 0, by position; empty if all did at 0
+    clock_starts: tuple[int, ...] = ()
     monitor: Monitor
     # Columns of the row that only the engine can fill, such as `wall_s` and `host`
     measured: dict[str, Any] = {}
@@ -500,7 +504,14 @@ def name_kinds(node_class: type[Node]) -> dict[type[Message], str]:
 
 
 def classify(message: type[Message]) -> str:
-    """Return the class of a message kind: one of `CLASSES`."""
+    """Return the class of a message kind: one of `CLASSES`, or `segment`, which no row counts."""
+    if issubclass(message, Segment):
+        return "segment"
     if message in (Heartbeat, Suspicion) or issubclass(message, Periodic):
         return "detector"
     return "announcement" if issubclass(message, Announcement) else "election"
+
+
+def is_background(message: type[Message]) -> bool:
+    """Return whether a message kind is no part of an election."""
+    return classify(message) in BACKGROUND_CLASSES

@@ -11,9 +11,10 @@ import math
 from collections.abc import Callable, Mapping, Sequence
 from itertools import zip_longest
 
+from algorithms.effects import Segment
 from algorithms.model import Message, Periodic
 from bench.errors import ElectionBenchError
-from bench.trial.execution_record import classify
+from bench.trial.execution_record import is_background
 from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.faults.spec import read_fault
 from bench.trial.scenario import Scenario
@@ -62,7 +63,7 @@ class RateGuard:
     Each node has a leaky bucket, which its messages fill and which drains at `MAX_RATE`. Elections
     are bursts, so the buckets together hold far more than all elections of the trial need: n
     rounds of flooding for each. The detector's messages do not count, and n of the algorithm's
-    `Periodic` ones count as one, since all nodes may pass on each heartbeat.
+    `Periodic` ones count as one, since all nodes may pass on each heartbeat. So do segments.
 
     A scenario with a `limit` has that instead.
     """
@@ -77,7 +78,7 @@ class RateGuard:
         self.capacity = MIN_CAPACITY + max(MESSAGES_PER_LINK, 2 * n) * n**2 * elections
         # A node that resumes answers all heartbeats of its pause at once, however long that was
         own = () if read_fault(scenario.fault).pauses else scenario.node_class.messages
-        self.periodic = [kind for kind in own if issubclass(kind, Periodic)]
+        self.periodic = [kind for kind in own if issubclass(kind, Periodic | Segment)]
         self.next_total = math.inf if scenario.limit else RATE_STEP
         # By position, and as of `time` (ns); both are empty before the first step
         self.sent: Sequence[float] = ()
@@ -107,6 +108,6 @@ class RateGuard:
 
     def describe(self, sent: Mapping[type[Message], int]) -> str:
         """Return the name of this guard, with the most frequent of the types that it counts."""
-        counted = {kind: sent[kind] for kind in sent if classify(kind) != "detector"}
+        counted = {kind: sent[kind] for kind in sent if not is_background(kind)}
         counted |= {kind: sent.get(kind, 0) // len(self.sent) for kind in self.periodic}
         return f"{MAX_RATE} messages per link and δ{name_most_frequent(counted)}"

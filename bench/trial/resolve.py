@@ -10,6 +10,7 @@ from typing import Any, ClassVar, Protocol
 from msgspec.structs import replace
 
 from algorithms import ALGORITHMS
+from algorithms.effects import Segment
 from algorithms.model import NamedVariant, Node, Parameter, Periodic
 from algorithms.parameter import declared_properties
 from bench._support.exec_errors import explain_format
@@ -189,7 +190,8 @@ def prepare_class(name: str) -> type[Node]:
 
 def check_pulse(name: str, node_class: type[Node]) -> None:
     """Refuse a class with heartbeats that no engine would expect."""
-    periodic = [kind.__name__ for kind in node_class.messages if issubclass(kind, Periodic)]
+    kinds = node_class.messages
+    periodic = [kind.__name__ for kind in kinds if issubclass(kind, Periodic | Segment)]
     if periodic and node_class.model.pulse is None:
         why = f"{periodic[0]} is periodic, so no trial would end"
         hint = "add to its model: pulse=Pulse(period=lambda p: 2, timeout=lambda p: 8), in delta"

@@ -17,7 +17,7 @@ from bench._support.shared_paths import sharing
 from bench._support.verdict import Decision
 from bench._support.verdict_output import conclude
 from bench.engines.extremes.searched_ids import arrange_ids
-from bench.errors import reading
+from bench.errors import ReadsClockError, reading
 from bench.oracle.checked_simulation import DECLARE_IDS
 from bench.trial.ids_initiators_seed import EXTREMES
 from bench.trial.resolve import find_variant
@@ -121,6 +121,10 @@ def examine_with_timelines(timelines: TimelineStep, write: Write) -> SizeResult:
         found = examine_size(options, timelines.algorithm, len(timelines.ids), write)
     except TimelineFailedError:
         return timelines.result._replace(states=timelines.states)
+    except ReadsClockError as reads_clock:
+        if options.schedule is not None:
+            raise
+        return timelines.replace_model_check(reads_clock)
     if found.outcome == Decision.FAIL:
         timelines.lines.clear()  # that they found nothing is of no interest now
         return found

@@ -22,7 +22,7 @@ from algorithms.model import Id, Model, Node
 from bench._support.plural import pluralize
 from bench.trial.guards.redirect_rngs import is_redirectable
 from bench.trial.resolve import is_program
-from bench.trial.scenario import allows_recovery, handles_recovery
+from bench.trial.scenario import Scenario, allows_recovery, handles_recovery
 from bench.verify.describe_search_limits import (
     allows_isolation,
     omits_early_timers,
@@ -162,7 +162,7 @@ def list_link_faults(options: VerifyOptions, system: StateSpace) -> Iterator[Var
 def list_recoveries(options: VerifyOptions, system: StateSpace) -> Iterator[Variation]:
     """Yield the variation with a crash and a recovery, unless the main search had it."""
     model = system.model
-    if not (options.crashes and model.spares(system.n) and has_own_recovery(system)):
+    if not (options.crashes and model.spares(system.n) and has_own_recovery(system.scenario)):
         return
     back = with_only(options, crashes=1, recoveries=1)
     # A node that forgets its vote does harm only while that election is still open
@@ -200,13 +200,13 @@ def describe_lateness(model: Model, epochs: int) -> str:
     return f"timers at any time in {pluralize(epochs, 'election')}"
 
 
-def has_own_recovery(system: StateSpace) -> bool:
+def has_own_recovery(scenario: Scenario) -> bool:
     """Return whether the algorithm handles a recovery itself."""
-    model = system.model
-    if is_program(system.scenario.algorithm):
+    model = scenario.node_class.model
+    if is_program(scenario.algorithm):
         # Its handlers cannot be seen, so this is a guess from the kind of algorithm
         return model.timing == "partially synchronous" and model.safety != "eventual"
-    return model.failures != "none" and handles_recovery(system.node_class)
+    return model.failures != "none" and handles_recovery(scenario.node_class)
 
 
 def list_mixed_faults(options: VerifyOptions, system: StateSpace) -> list[VerifyOptions]:
@@ -215,7 +215,7 @@ def list_mixed_faults(options: VerifyOptions, system: StateSpace) -> list[Verify
     if system.model.channels == "lossy":
         mixed.losses = options.losses or options.clamp("losses")
         mixed.duplicates = options.duplicates or options.clamp("duplicates")
-    may_recover = has_own_recovery(system) and allows_recovery(system.node_class)
+    may_recover = has_own_recovery(system.scenario) and allows_recovery(system.node_class)
     if options.crashes and system.model.spares(system.n) and may_recover:
         mixed.recoveries = options.recoveries or options.clamp("recoveries")
     if system.model.timing != "partially synchronous" or not options.allows_late:

@@ -12,6 +12,7 @@ from hashlib import blake2b
 from typing import Any
 
 from algorithms.model import Node
+from algorithms.node_clock import NodeClock
 from bench._support.host.fresh_interpreter import SpawnedProcess, discard_output
 from bench._support.host.worker_pool import worker_main
 from bench.engines.base.node_factory import seed_process
@@ -99,19 +100,23 @@ def check_purity(algorithm: str, engine: Runner) -> None:
 
 
 def copy_by_pickling(node: Node) -> Any:
-    """Pickle a node and load it again. Its class may be that of a variant, which has no name."""
-    classes: list[type] = []
+    """Pickle a node and load it again. Its class may be that of a variant, which has no name.
+
+    The copy has the same clock, which the engine sets.
+    """
+    shared: list[object] = []
 
     class Pickler(pickle.Pickler):
         def persistent_id(self, value: object) -> int | None:
-            if not isinstance(value, type) or not issubclass(value, Node):
+            is_node_class = isinstance(value, type) and issubclass(value, Node)
+            if not is_node_class and not isinstance(value, NodeClock):
                 return None
-            classes.append(value)
-            return len(classes) - 1
+            shared.append(value)
+            return len(shared) - 1
 
     class Unpickler(pickle.Unpickler):
-        def persistent_load(self, place: int) -> type:
-            return classes[place]
+        def persistent_load(self, place: int) -> object:
+            return shared[place]
 
     file = io.BytesIO()
     Pickler(file).dump(node)

@@ -7,6 +7,7 @@ from bench._support.plural import pluralize
 from bench._support.verdict import Decision, Verdict
 
 WORST_FIRST = (Decision.FAIL, Decision.INCONCLUSIVE, Decision.PASS)
+NO_MODEL_CHECK = "it reads self.now, so there was no model check"
 
 
 class SizeResult(NamedTuple):
@@ -27,7 +28,9 @@ class SizeResult(NamedTuple):
         """Return its last line, which counts the states and the timelines."""
         counts = format_counts(self.states, self.timelines)
         reason = self.reason
-        if self.outcome == Decision.PASS and self.timelines:
+        if reason == NO_MODEL_CHECK:
+            reason = f"no violation in {counts}; {reason}"
+        elif self.outcome == Decision.PASS and self.timelines:
             reason += f", nor in {pluralize(self.timelines, 'timeline')}"
         elif self.outcome == Decision.FAIL and counts:
             reason += f" (found after {counts})"

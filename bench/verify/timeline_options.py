@@ -8,7 +8,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from algorithms.model import Id
-from bench.errors import BadInputError
+from bench.errors import BadInputError, ReadsClockError
 from bench.trial.external.node import ProgramNode
 from bench.trial.network.topology import format_links
 from bench.trial.parameter_units import resolve_units
@@ -81,8 +81,11 @@ def keep_program_mode(algorithm: str) -> Iterator[None]:
 
 
 def choose_budgets(options: VerifyOptions, algorithm: str, ids: tuple[Id, ...]) -> Budgets:
+    scenario = make_scenario(options, algorithm, ids)
+    if scenario.node_class.model.failures == "none":
+        return {tuple(Kind): 0}
     budgets = dict[tuple[Kind, ...], int]()
-    if not has_own_recovery(make_system(options, algorithm, ids)):
+    if not has_own_recovery(scenario):
         budgets[LIMITED_KINDS["recoveries"]] = 0  # its model is crash-stop
     for option, kinds in LIMITED_KINDS.items():
         limit = options.get_limit(option)
@@ -99,7 +102,9 @@ def draw_clusters(
     rng = Random(f"{options.seed}/clusters/{n}")
     graphs = list_graphs(find_algorithm(algorithm).model, n, options.topology)
     choices = list_value_choices(options, algorithm, n)
-    yield to_real_time(make_system(choices[0], algorithm, ids).scenario)
+    with suppress(ReadsClockError):
+        make_system(choices[0], algorithm, ids)  # refuses ids or a graph that do not fit
+    yield to_real_time(make_scenario(choices[0], algorithm, ids))
     for _ in range(CLUSTERS_PER_SIZE):
         chosen = replace(rng.choice(choices), topology=rng.choice(graphs))
         order = ids if "ids" in options.typed else tuple(rng.sample(ids, n))

@@ -12,14 +12,14 @@ from bench._support.shared_paths import sharing
 from bench._support.verdict import Decision
 from bench.engines.base.node_state_history import replay_states
 from bench.engines.simulate.engine import SimulateEngine
-from bench.errors import ElectionBenchError
+from bench.errors import ElectionBenchError, ReadsClockError
 from bench.oracle.checked_simulation import replay_command
 from bench.trial.execution_record import Execution, StopReason
 from bench.trial.scenario import find_variant
 from bench.trial.undeclared_knowledge import list_timing_hints
 from bench.verify.options import VerifyOptions
 from bench.verify.output import INDENT, Write, draw_counterexample, fold
-from bench.verify.size_result import SizeResult
+from bench.verify.size_result import NO_MODEL_CHECK, SizeResult
 from bench.verify.timeline_options import choose_count, keep_program_mode, make_search
 from bench.verify.timelines.coverage import list_kinds
 from bench.verify.timelines.search import TimelineSearch
@@ -29,6 +29,7 @@ from bench.verify.timelines.trial import Outcome, TimelineTrial
 from bench.verify.timelines.wording import describe_failure, describe_timeline
 
 ON_PROCESSES = "-e processes in place of -e simulate tries it on real processes"
+NOTHING_CHECKED = "it reads self.now, so only timelines can check it, and none ran"
 DRAWN_TIMEOUTS = 2  # after the last fault of an election that does not end
 # States after which the timelines run first. Until then the model checker has its turn, since its
 # counterexample shows every step
@@ -53,9 +54,15 @@ class TimelineStep:
         self.ids = ids
         self.lines = list[str]()
         self.states = 0
+        variant = find_variant(algorithm, options.parameters.get(algorithm, {}))
+        self.handles_faults = variant.model.failures != "none"
 
     @cached_property
     def result(self) -> SizeResult:
+        if not self.handles_faults:
+            found = SizeResult(Decision.PASS, "no violation")
+            why = 'no timelines: with failures="none", the algorithm handles no fault itself'
+            return found.with_limits(why) if self.options.timelines else found
         with keep_program_mode(self.algorithm):
             return search_timelines(self.options, self.algorithm, self.ids, self.lines.append)
 
@@ -64,6 +71,18 @@ class TimelineStep:
         self.states += count
         if self.states >= LONG_SEARCH and self.result.outcome == Decision.FAIL:
             raise TimelineFailedError
+
+    def replace_model_check(self, reads_clock: ReadsClockError) -> SizeResult:
+        """Return the result for an algorithm that reads its clock, which only timelines have."""
+        found = self.result
+        if found.outcome == Decision.PASS and not self.handles_faults:
+            found = search_timelines(self.options, self.algorithm, self.ids, self.lines.append)
+        why, _, _ = str(reads_clock).rpartition("; ")
+        if found.outcome == Decision.PASS and found.timelines:
+            found = found._replace(reason=NO_MODEL_CHECK)
+        elif found.outcome == Decision.PASS:
+            found = found._replace(outcome=Decision.INCONCLUSIVE, reason=NOTHING_CHECKED)
+        return found._replace(limits=(f"no model check: {why}", *found.limits))
 
     def add_to(self, checked: SizeResult) -> SizeResult:
         """Combine the timelines with a model check that found no violation."""
@@ -79,14 +98,11 @@ def search_timelines(
     found = SizeResult(Decision.PASS, "no violation")
     if options.timelines == 0:
         return found
-    if find_variant(algorithm, options.parameters.get(algorithm, {})).model.failures == "none":
-        why = 'no timelines: with failures="none", the algorithm handles no fault itself'
-        return found.with_limits(why) if options.timelines else found
     count, why_fewer = choose_count(options, algorithm, len(ids))
     if not count:
         return found.with_limits(f"no timelines, since {why_fewer} (--timelines)")
     search = make_search(options, algorithm, ids)
-    if not search.kinds:
+    if not search.kinds and search.smallest.node_class.model.failures != "none":
         return found.with_limits("no timelines: the model and the options allow no fault")
     if why_fewer:
         found = found.with_limits(f"fewer timelines, since {why_fewer} (--timelines)")
@@ -99,7 +115,7 @@ def search_timelines(
     head = f"{algorithm}  n={','.join(map(str, search.sizes))}"
     timelines = pluralize(within, "random timeline")
     write(fold(f"{head}: no violation in {timelines} (seed {options.seed})"))
-    write(fold(f"{INDENT}drawn from: {', '.join(search.kinds)}"))
+    write(fold(f"{INDENT}drawn from: {', '.join(search.kinds) or 'elections without a fault'}"))
     is_limited = options.typed & {"crashes", "recoveries"}
     if search.restarts_all and Kind.RESTART in search.kinds and not is_limited:
         write(f"{INDENT}a majority, or all nodes, may restart at the same time")

@@ -25,10 +25,10 @@ from algorithms.model import (
 )
 from algorithms.reelection import Reelection
 from bench.engines.base.node_factory import node_maker, seed_process
+from bench.engines.base.node_runtime import NodeRuntime
 from bench.trial.events import Event, Log, State
 from bench.trial.execution_record import EventKind, name_kinds
 from bench.trial.failure_detector import Heartbeat, Suspicion
-from bench.trial.faults.drift import DriftingClock
 from bench.trial.handlers_apart import runs_handlers
 
 Handler = Callable[[], object]  # delivers one event to a node
@@ -53,9 +53,8 @@ class NodeOutput(NamedTuple):
 class ReplayedNode:
     """One node during the replay."""
 
-    def __init__(self, node: Node, clock: DriftingClock | None) -> None:
+    def __init__(self, node: Node) -> None:
         self.node = node
-        self.clock = clock
         self.outputs = deque[NodeOutput]()  # that the log has still to confirm
         # Events to deliver before its next one, or as soon as the log shows a reaction to them;
         # each with the index of the event that caused it
@@ -105,7 +104,9 @@ class StateReplayer:
         self.events = log.events
         self.scenario = log.scenario
         seed_process(self.scenario)
-        self.make = node_maker(self.scenario)
+        starts = dict.fromkeys(range(self.scenario.n), 0) | log.clock_starts
+        self.runtime = NodeRuntime(self.scenario, starts)
+        self.make = node_maker(self.scenario, runtime=self.runtime)
         names = name_kinds(self.scenario.node_class)
         self.detector_kinds = {names[kind]: kind for kind in (Heartbeat, Suspicion)}
         self.down = set(self.scenario.dead)
@@ -118,11 +119,7 @@ class StateReplayer:
         for place in self.scenario.live:
             # The trial may be one in which a node's constructor raises
             with suppress(Exception, SystemExit):
-                self.tracks[place] = self.track(place, self.make(place, 0))
-
-    def track(self, position: Position, node: Node) -> ReplayedNode:
-        """Begin to follow a node that starts or restarts."""
-        return ReplayedNode(node, self.scenario.start_clock(position))
+                self.tracks[place] = ReplayedNode(self.make(place, 0))
 
     def run(self) -> dict[int, State]:
         """Return the state changes by event index."""
@@ -142,7 +139,8 @@ class StateReplayer:
         if event.what == EventKind.CRASH:
             self.crash(event.node)
         elif event.what == EventKind.RECOVER:
-            self.tracks[event.node] = self.track(event.node, self.revive(event.node))
+            self.runtime.restart(event.node, event.time)
+            self.tracks[event.node] = ReplayedNode(self.revive(event.node))
         track = self.tracks.get(event.node)
         if track is None:
             return
@@ -242,9 +240,10 @@ class StateReplayer:
         timers: dict[str, int] = {}
         if event.what == EventKind.TIMER:
             timers[event.text] = 0
+        self.runtime.clock_of(event.node).time = event.time
         happen()
-        if track.clock is not None:
-            track.clock.retime(node, event.time)
+        if clock := self.runtime.drifting.get(event.node):
+            clock.retime(node, event.time)
         for effect in node.effects:
             self.note_effect(effect, event, track, timers)
         node.effects.clear()
@@ -332,4 +331,7 @@ def replay_states(log: Log) -> dict[int, State] | None:
         replayer = StateReplayer(log)
     except (Exception, SystemExit):
         return None
-    return replayer.run()
+    try:
+        return replayer.run()
+    finally:
+        replayer.runtime.release()

@@ -11,6 +11,7 @@ from types import FunctionType
 
 from msgspec.structs import replace
 
+from algorithms.effects import Segment
 from algorithms.model import Model, Node
 from bench._support.plural import pluralize
 from bench.engines.base.grid_scenario import make_grid_scenario
@@ -246,7 +247,8 @@ def algorithm_problem(fault: Fault, algorithms: Sequence[str]) -> str | None:
 
 def crash_point_problem(kind: str, node_classes: Sequence[type[Node]]) -> str | None:
     """Return why no node can crash while it sends a message of this kind, or None."""
-    kinds = {message.__name__ for node_class in node_classes for message in node_class.messages}
+    messages = [message for node_class in node_classes for message in node_class.messages]
+    kinds = {message.__name__ for message in messages if not issubclass(message, Segment)}
     if kind == ANY_KIND or kind in kinds:
         return None
     return f"no node sends {kind!r}; choose from {', '.join(sorted(kinds))}"

@@ -14,6 +14,7 @@ from typing import NamedTuple
 from msgspec import Struct
 from msgspec.structs import replace
 
+from algorithms.effects import Segment
 from algorithms.model import Message, Periodic, Position, ascending
 from bench.engines.base.handler_errors import name_error
 from bench.engines.extremes.id_patterns import Ids, list_patterns, list_zigzags
@@ -98,7 +99,7 @@ def count_messages(scenario: Scenario, limit: int | None = None) -> Count:
     def observe(_now: int, _source: Position, _target: Position, msg: Message, _depth: int) -> None:
         nonlocal delivered, heartbeats
         delivered += 1
-        heartbeats += isinstance(msg, Periodic)
+        heartbeats += isinstance(msg, Periodic | Segment)
         if delivered - heartbeats > limit or delivered > max(limit, most):
             raise _MessageLimitError
 

@@ -79,6 +79,7 @@ class FastSimulation(Simulation):
     def deliver(self) -> None:
         """Deliver at most `check_interval` events to their nodes."""
         context = self.send_context
+        clock = self.runtime.clock
         effects = self.effects
         received = self.received
         try:
@@ -95,7 +96,7 @@ class FastSimulation(Simulation):
                     continue
 
                 received += 1
-                context.now = now
+                context.now = clock.time = now
                 context.msg = msg
                 context.tally = tally
                 # If no other message is in flight to the node, drop the arrival time: the integer
@@ -121,7 +122,7 @@ class FastSimulation(Simulation):
     def fire_timer(self, now: int, mark: int, node: Any, name: str) -> None:
         """Fire a timer that is due; a cancelled timer does not advance the time."""
         if self.timers.get((node._position, name)) == mark:
-            self.send_context.now = now
+            self.send_context.now = self.runtime.clock.time = now
             self.send_context.msg = None
             self.handle_local_event(now, mark, node, node._position, ON_TIMEOUT, name)
             self.apply_effects(now, node)

@@ -17,6 +17,7 @@ from typing import Any
 from algorithms.model import NEXT, PREVIOUS, Message, Node, Port
 from bench.engines.base.handler_errors import make_node
 from bench.engines.base.node_factory import node_maker
+from bench.engines.base.node_runtime import NodeRuntime
 from bench.engines.simulate.calendar_queue import CalendarQueue
 from bench.engines.simulate.state import SimulationState, encode
 from bench.trial.scenario import Scenario
@@ -205,8 +206,11 @@ def make_direct_send_class(scenario: Scenario) -> type[Node]:
     takes 1.11 times as long at a million nodes.
     """
     node_class = scenario.node_class
-    first = make_node(node_maker(scenario, steady=True), scenario, scenario.live[0])
+    runtime = NodeRuntime(scenario, {})
+    make = node_maker(scenario, steady=True, runtime=runtime)
+    first = make_node(make, scenario, scenario.live[0])
     own = [name for name in getattr(first, "__dict__", ()) if not hasattr(node_class, name)]
+    runtime.release()
     methods = DIRECT_SEND_METHODS
     if node_class.around is not None:
         methods = {name: node_class.around(method) for name, method in DIRECT_SEND_METHODS.items()}

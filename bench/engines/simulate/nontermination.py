@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 import msgspec
 
+from algorithms.effects import Segment
 from algorithms.model import Periodic
 from bench.engines.simulate.simulation import Simulation
 from bench.errors import ElectionBenchError
@@ -40,7 +41,7 @@ def diagnose_nontermination(scenario: Scenario) -> str | None:
 
     def observe(time: int, _source: int, _target: int, msg: object, _depth: int) -> None:
         nonlocal total, last
-        if not isinstance(msg, Periodic):
+        if not isinstance(msg, Periodic | Segment):
             total += 1
             last = time
             recent.append((type(msg).__name__, len(simulation.monitor.epochs)))

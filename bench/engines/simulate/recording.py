@@ -134,6 +134,7 @@ class RecordingFaultModel(FaultModel):
         self.sequence_by_message: dict[tuple[Any, ...], int] = {}
         # When the copies of a message are due (ns), as a heap, by its source and sequence number
         self.due: dict[tuple[Position, int], list[int]] = defaultdict(list)
+        self.copies = 0  # of the last message, that will arrive
         self.kept_alive: list[Any] = []  # messages, so that their identities are not reused
 
     def send_over_link(self, message: OutgoingMessage) -> None:
@@ -150,16 +151,16 @@ class RecordingFaultModel(FaultModel):
         disk = int(self.link_faults.write * 1e9) if self.saved else 0
         delays = {"work": self.send_time, "disk": disk}
         recording.note(now, source, EventKind.SEND, **details, **delays, text=text)
-        dropped = recording.dropped
-        duplicated = recording.duplicated
+        self.copies = 0
         super().send_over_link(message)
-        if recording.dropped > dropped:
+        if self.copies == 0:
             recording.note(now, source, EventKind.DROP, **details)
-        if recording.duplicated > duplicated:
+        if self.copies > 1:
             recording.note(now, source, EventKind.DUPLICATE, **details)
 
     def schedule_arrival(self, message: OutgoingMessage, faults: LinkFaults) -> int:
         due = super().schedule_arrival(message, faults)
+        self.copies += 1
         _, source, *_ = message
         if len(self.recording.events) < MAX_EVENTS:
             heappush(self.due[source, self.sequences[source]], due)

@@ -25,6 +25,7 @@ def make_simulation(scenario: Scenario, observer: Observer | None = None) -> Sim
             fast = FastSimulation(scenario, fast_class)
             if not fast.has_init_effects and not fast.matrix:
                 return fast
+            fast.runtime.release()
     return Simulation(scenario, observer)
 
 

@@ -8,10 +8,12 @@ from typing import Any, Final
 
 import msgspec
 
+from algorithms.effects import Segment
 from algorithms.model import Effect, Message, Node, Periodic, Position
 from bench.engines.base.handler_errors import make_node
 from bench.engines.base.node_factory import node_maker, seed_process
-from bench.trial.execution_record import Execution, Monitor, classify, kinds_of
+from bench.engines.base.node_runtime import NodeRuntime
+from bench.trial.execution_record import Execution, Monitor, is_background, kinds_of
 from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.faults.plan import Plan
 from bench.trial.guards.handler_timeout import watch_handlers
@@ -118,19 +120,14 @@ class SimulationState:
         steady = scenario.steady
         self.plan = Plan() if steady else scenario.plan
         seed_process(scenario)
-        self.make = node_maker(scenario, steady, fast_class)
+        # Clocks differ only under drift, which the fault model's loop applies
+        own_starts = dict.fromkeys(range(scenario.n), 0) if self.plan.drift else {}
+        self.runtime = NodeRuntime(scenario, own_starts)
+        self.make = node_maker(scenario, steady, fast_class, self.runtime)
         self.nodes: list[Node | None] = [None] * scenario.n
         self.effects: list[Effect] = []
         self.has_init_effects = False  # whether any node recorded an effect in `init`
-        for position in scenario.live:
-            node = make_node(self.make, scenario, position)
-            self.nodes[position] = node
-            if node.effects:
-                self.has_init_effects = True
-            elif steady:
-                # All effects are applied before the next event, so nodes can share one list. That
-                # saves 56 bytes each
-                node.effects = self.effects
+        self.make_first_nodes()
 
         self.network = random.Random(f"{scenario.seed}/network")
         # Delays that depend on the ends of a message; the fault model adds them
@@ -151,8 +148,6 @@ class SimulationState:
         self.target_ranks = draw_ranks(self.network, ranked, RANK_BITS)
         self.constant_hop = self.delay() if ranked else 0  # ns, without a matrix or a fault
         self.timers: dict[tuple[Position, str], int] = {}  # the order of each that is armed
-        # By position, and only under drift, which the fault model's loop applies
-        self.clocks = list(map(scenario.start_clock, range(scenario.n))) if self.plan.drift else []
         # The last arrival on each link, by `source * n + target`
         self.arrivals: dict[int, int] = defaultdict(int)
         self.epochs = [0] * scenario.n
@@ -172,12 +167,31 @@ class SimulationState:
         self.drawn = claims.drawn if claims is not None else None
         # Looked up for every message: `isinstance` on a message class is several times slower
         kinds = kinds_of(self.node_class)
-        self.background_kinds = {kind for kind in kinds if classify(kind) == "detector"}
+        self.background_kinds = {kind for kind in kinds if is_background(kind)}
         self.periodic_kinds = {kind for kind in kinds if issubclass(kind, Periodic)}
+        self.segment_kinds = {kind for kind in kinds if issubclass(kind, Segment)}
         # These two include the set-up, like violations
         self.max_hop = 0
         self.false_suspicions = 0
         self.count_from_now()
+
+    def make_first_nodes(self) -> None:
+        """Create the nodes that are up when the trial begins."""
+        scenario = self.scenario
+        steady = scenario.steady
+        for position in scenario.live:
+            try:
+                node = make_node(self.make, scenario, position)
+            except BaseException:  # the trial is over before it runs
+                self.runtime.release()
+                raise
+            self.nodes[position] = node
+            if node.effects:
+                self.has_init_effects = True
+            elif steady:
+                # All effects are applied before the next event, so nodes can share one list. That
+                # saves 56 bytes each
+                node.effects = self.effects
 
     def count_from_now(self) -> None:
         """Reset all counters as the measured interval begins."""

@@ -11,7 +11,7 @@ from zlib import crc32
 
 from msgspec.structs import replace
 
-from algorithms.model import Model, Node, Parameter, Periodic
+from algorithms.model import Model, Node, Parameter
 from algorithms.parameter import declared_properties
 from bench.engines.base.validate_grid import (
     LINK_FAULT_NAMES,
@@ -31,6 +31,7 @@ from bench.regress.sampled.cases import (
     VARIATION_NODES,
     SampledCase,
 )
+from bench.trial.execution_record import is_background
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import parse_joined
 from bench.trial.network.graph_families import GRAPHS
@@ -223,7 +224,7 @@ def list_frequent_duplicates(algorithm: str) -> Iterator[SampledCase]:
 
 
 def list_election_kinds(node_class: type[Node]) -> list[str]:
-    return [kind.__name__ for kind in node_class.messages if not issubclass(kind, Periodic)]
+    return [kind.__name__ for kind in node_class.messages if not is_background(kind)]
 
 
 def list_faults(node_class: type[Node]) -> Iterator[str]:

@@ -5,7 +5,7 @@ from itertools import groupby
 from random import Random
 from typing import Any
 
-from algorithms.effects import Effect, Send
+from algorithms.effects import Effect, Segment, Send
 from algorithms.model import Key, Message, Node, Port, Position
 from bench.engines.simulate.state import ON_NEWS, ON_START, ON_SUSPECT, ON_TIMEOUT, ON_TRUST
 from bench.oracle.checked_simulation import CheckedSimulation
@@ -104,6 +104,8 @@ class CauseCountingSimulation(CheckedSimulation):
                 self.send_order.random()
         for send in sends:
             kind = type(send.msg)
+            if issubclass(kind, Segment):
+                continue
             if self.counts_heartbeats or kind not in self.periodic_kinds:
                 self.causes[kind.__name__, event] += 1
             else:

@@ -77,7 +77,7 @@ def explain_giving_way(grid: Settings, algorithm: str) -> str | None:
         why, _, _hint = reason.rpartition("; ")
         return describe_giving_way(who if has_delays(grid) else "trials on bare pipes run", why)
     if reason := explain_real_time(algorithm):
-        return describe_giving_way(f"{algorithm} runs", reason)
+        return describe_giving_way(f"{algorithm} runs", f"{reason}; read self.now instead")
     return None
 
 
@@ -113,4 +113,4 @@ def list_clock_notes(asked: Settings, options: Mapping[str, Any]) -> list[str]:
 def warn_of_real_time(algorithm: str) -> str | None:
     reason = explain_real_time(algorithm)
     wrong = f"warning: the times of {algorithm} may be wrong on the virtual clock"
-    return reason and f"{wrong}: {reason}; use set_timer, or --clock wall"
+    return reason and f"{wrong}: {reason}; read self.now, or use --clock wall"

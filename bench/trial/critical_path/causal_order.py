@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from algorithms.model import Id, Position
 from bench.trial.events import Event, Log
-from bench.trial.execution_record import EventKind
+from bench.trial.execution_record import BACKGROUND_CLASSES, EventKind
 from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.network.link_sets import Link
 
@@ -43,8 +43,8 @@ class CausalOrder:
     Attributes:
         steps: the events that each node handled.
         views: the events at which each node changed its leader or its term.
-        sent_in: the algorithm's messages of each step, without heartbeats.
-        effective: the steps in which a node did more than to set timers and send heartbeats.
+        sent_in: the algorithm's messages of each step, without heartbeats and segments.
+        effective: the steps in which a node did more than to set timers and send those.
     """
 
     def __init__(self, log: Log) -> None:
@@ -73,7 +73,7 @@ class CausalOrder:
                 self.heartbeats[event.peer, event.node].append(index)
         elif event.what == EventKind.SEND:
             self.sends[event.message] = index
-            if not self.is_periodic(event):
+            if not self.is_background(event):
                 self.sent_in[step].append(index)
                 self.effective.add(step)
         elif event.what in VIEW_CHANGES and self.changes_view(event):
@@ -113,6 +113,10 @@ class CausalOrder:
     def is_periodic(self, send: Event) -> bool:
         """Return whether a message is a heartbeat of the algorithm, or any of the detector."""
         return self.classes.get(send.kind) == "detector"
+
+    def is_background(self, send: Event) -> bool:
+        """Return whether a message is periodic, or a segment of a simulated TCP."""
+        return self.classes.get(send.kind) in BACKGROUND_CLASSES
 
     def is_from_detector(self, event: Event) -> bool:
         return event.what == EventKind.SEND and event.kind in self.detector_kinds

@@ -36,13 +36,13 @@ class LostMessages:
     def list_repeated(self, index: int, begin: int) -> Lost:
         """Return the lost messages that a send repeats, from the last before the time `begin` (ns).
 
-        Those are the latest on its link: of its kind or, for a heartbeat, of any kind.
+        Those are the latest on its link: of its kind or, for a heartbeat or segment, of any kind.
         """
         send = self.events[index]
         lost = []
         for earlier in list_before(self.on_link[send.node, send.peer], index):
             other = self.events[earlier]
-            is_alike = other.kind == send.kind or self.order.is_periodic(send)
+            is_alike = other.kind == send.kind or self.order.is_background(send)
             if is_alike and earlier not in self.dropped:
                 break
             if is_alike and other.time < send.time:
@@ -97,7 +97,7 @@ class LostMessages:
         The copy of a broadcast to an isolated node does not count: the others went on without it.
         """
         send = self.events[dropped]
-        if self.order.is_periodic(send) or self.faults.is_absent(send.peer, index):
+        if self.order.is_background(send) or self.faults.is_absent(send.peer, index):
             return False
         return (
             not self.faults.is_cut((send.node, send.peer), index) or self.count_copies(dropped) == 1

@@ -77,7 +77,7 @@ class TimerRoles:
         if send is None or self.order.is_from_detector(send) or step in self.order.effective:
             return False
         if not self.order.is_periodic(send):
-            return True
+            return not self.order.is_background(send)
         # A heartbeat is news only if it ends a silence, and the poll then `followed` its sender
         before = self.order.find_heartbeat(receipt.peer, receipt.node, step)
         is_first = send.time > begin and (before is None or self.events[before].time <= begin)

@@ -1,8 +1,9 @@
-"""Apply the fault `drift` to the timers of one node, in the same way for every engine."""
+"""Apply the fault `drift` to the clock and the timers of one node, alike for every engine."""
 
 from typing import NamedTuple
 
 from algorithms.model import CancelTimer, Elect, Id, Node, SetTimer
+from algorithms.node_clock import NodeClock
 
 
 class RunningTimer(NamedTuple):
@@ -13,7 +14,7 @@ class RunningTimer(NamedTuple):
     due: int  # ns
 
 
-class DriftingClock:
+class DriftingClock(NodeClock):
     """The clock of one node: slow by the fraction `drift` while it leads, and else as much fast.
 
     A lease is counted from before its request. So for the worst case, the timers that are running
@@ -21,13 +22,30 @@ class DriftingClock:
     and none overtakes a shorter one that was set before it.
     """
 
-    def __init__(self, drift: float, own_id: Id, delta_ns: int) -> None:
+    def __init__(self, drift: float, own_id: Id, delta_ns: int, start: int = 0) -> None:
+        super().__init__(delta_ns, start)
         self.drift = drift
         self.own_id = own_id
-        self.delta_ns = delta_ns
+        self.slow_ns = 0  # for how long it was slow, until the event at `retimed`
+        self.retimed = start
+        self.restart()
+
+    def restart(self) -> None:
+        """Forget the node's role and timers, as in a crash. The clock has run on meanwhile."""
         self.epoch = 0
         self.leads = False
         self.timers: dict[str, RunningTimer] = {}
+
+    def count_slow(self) -> int:
+        """Return for how many ns the clock has been slow, until the current event."""
+        if self.leads:
+            return self.slow_ns + self.time - self.retimed
+        return self.slow_ns
+
+    def count_elapsed(self) -> float:
+        slow = self.count_slow()
+        fast = self.time - self.start - slow
+        return slow * (1 - self.drift) + fast * (1 + self.drift)
 
     @property
     def rate(self) -> float:
@@ -35,6 +53,8 @@ class DriftingClock:
 
     def retime(self, node: Node, now: int) -> None:
         """Rewrite the timers in the effects of a node's event at `now` (ns) to real time."""
+        self.slow_ns = self.count_slow()
+        self.retimed = self.time
         self.timers = {name: timer for name, timer in self.timers.items() if timer.due > now}
         moved = self.follow_role(node, now)
         for index, effect in enumerate(node.effects):

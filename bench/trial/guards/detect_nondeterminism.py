@@ -59,7 +59,7 @@ def seeded_alternative(value: Any, name: str) -> str | None:
     if name.endswith("()"):
         return "draw from self.rng" if value in list_unseeded() else None
     if value in CLOCKS:
-        return "let set_timer measure time"
+        return "read the node's clock, self.now"
     if value in IDENTITIES:
         return "tell nodes apart by self.id"
     return "draw from self.rng" if value in RANDOM_SOURCES else None

@@ -1,7 +1,11 @@
 """Check an algorithm with the model checker: all that `verify` does by default, and more."""
 
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
 from bench._support.shell_commands import format_command
-from bench.errors import BadInputError
+from bench._support.verdict import Decision
+from bench.errors import BadInputError, ReadsClockError
 from bench.oracle.checked_simulation import DECLARE_IDS, NonconformingError
 from bench.oracle.theorem_check import Runner
 from bench.trial.scenario import find_algorithm
@@ -17,6 +21,7 @@ from bench.verify.model_check import (
 from bench.verify.model_variations import Variation, list_quorum_samples
 from bench.verify.options import SEARCH_LIMIT, VerifyOptions, choose_arrangements, make_system
 from bench.verify.rerun import list_crash_free
+from bench.verify.timeline_step import TimelineStep
 from bench.verify.violation import Violation, replay_violation
 
 # State limit of a bounded search; a few systems have more, and some interleavings go unchecked
@@ -38,8 +43,19 @@ def check_interleavings(algorithm: str, engine: Runner) -> None:
         if violation:
             raise NonconformingError(violation.what, REPLAY_HINT, violation.again)
         verify_by_default(algorithm)
+    except ReadsClockError as reads_clock:
+        search_only_timelines(algorithm, reads_clock)
     except BadInputError as reason:  # its nodes cannot be compared
         raise NonconformingError(str(reason).removeprefix("--algorithms: ")) from None
+
+
+def search_only_timelines(algorithm: str, reads_clock: ReadsClockError) -> None:
+    """Fail if the timelines, to which the model checker gives way in `verify`, find a violation."""
+    with TemporaryDirectory() as unwanted_drawings:
+        options = VerifyOptions(algorithms=(algorithm,), nodes=(3,), out=Path(unwanted_drawings))
+        found = TimelineStep(options, algorithm, (1, 2, 3)).replace_model_check(reads_clock)
+    if found.outcome == Decision.FAIL:
+        raise NonconformingError(found.reason, REPLAY_HINT, found.replay or "")
 
 
 def search_bounded(algorithm: str) -> Violation | None:

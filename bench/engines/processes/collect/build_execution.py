@@ -19,6 +19,7 @@ from bench.engines.processes.collect.message_accounting import (
 from bench.engines.processes.collect.missed_crashes import has_missed_crash, was_down
 from bench.engines.processes.collect.outage_traffic import read_outage_traffic
 from bench.engines.processes.collect.pause_ends import find_pause_end
+from bench.engines.processes.collect.segments import remove_segments
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.launcher_protocol import NodeState, Observation
 from bench.engines.processes.ipc.log_records import (
@@ -279,6 +280,7 @@ def measure_unattributed(observation: Observation) -> float | None:
 
 def make_execution(observation: Observation, scenario: Scenario) -> Execution:
     """Build the `Execution` of a trial from its observation."""
+    observation = remove_segments(observation, scenario)
     monitor = build_monitor(observation, scenario)
     observation = judge_limits(observation, scenario, monitor)
     nodes = observation.nodes
@@ -332,6 +334,7 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
         max_send_wait=max(state.after[shm.MAX_SEND_WAIT] for state in nodes),
         live=tuple(position for position, state in enumerate(nodes) if state.alive),
         draws=collect_draws(observation, scenario),
+        clock_starts=tuple(state.after[shm.SINCE] for state in nodes),
         monitor=monitor,
         measured={
             "wall_s": observation.wall,

@@ -6,10 +6,11 @@ from typing import TYPE_CHECKING, NamedTuple, cast
 
 import msgspec
 
+from algorithms.effects import Segment
 from algorithms.model import Message
 from bench.engines.processes.ipc.shared_memory import MAX_MESSAGE_TYPES
 from bench.errors import BadInputError
-from bench.trial.execution_record import classify, kinds_of
+from bench.trial.execution_record import is_background, kinds_of
 from bench.trial.scenario import find_algorithm, is_program
 
 if TYPE_CHECKING:
@@ -23,6 +24,7 @@ class Codec(NamedTuple):
     kind_of: dict[type[Message], int]  # their numbers
     decoders: Sequence[Callable[[bytes], Message]]
     detector_kinds: frozenset[int]  # kinds that are not election traffic
+    segment_kinds: frozenset[int]  # those of them that are in no count
 
 
 def check_message_types(algorithm: str) -> None:
@@ -48,7 +50,6 @@ def get_codec(algorithm: str) -> Codec:
         kinds,
         kind_of={kind: number for number, kind in enumerate(kinds)},
         decoders=[msgspec.msgpack.Decoder(kind).decode for kind in kinds],
-        detector_kinds=frozenset(
-            number for number, kind in enumerate(kinds) if classify(kind) == "detector"
-        ),
+        detector_kinds=frozenset(it for it, kind in enumerate(kinds) if is_background(kind)),
+        segment_kinds=frozenset(it for it, kind in enumerate(kinds) if issubclass(kind, Segment)),
     )

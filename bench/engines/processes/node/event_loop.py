@@ -10,11 +10,14 @@ import struct
 import zlib
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import assert_never
 
 from algorithms.effects import TERMS_END
 from algorithms.model import CancelTimer, Elect, Key, Message, Node, Position, Save, Send, SetTimer
+from algorithms.node_clock import NodeClock as OwnClock
 from bench.engines.base.handler_errors import HANDLER_ERRORS, format_handler_error
+from bench.engines.base.node_runtime import NodeRuntime
 from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc import shared_memory as shm
@@ -86,7 +89,7 @@ class EventLoop(Journal, ABC):
         "detector_kinds": "those of the codec",
         "dies_after": "whether it then sends that message before it kills itself",
         "down": "the positions that the key excludes, as a frame has them",
-        "drifting": "the node's own clock, if it drifts",
+        "drifting": "`own_clock`, if it drifts",
         "epoch": "of the node, when it was last looked at",
         "generation": "the number of the trial",
         "heartbeat_kind": "this kind and the next are for the heartbeat detector, not for the node",
@@ -102,12 +105,16 @@ class EventLoop(Journal, ABC):
         "node": "the instance of the algorithm",
         "node_clock": "the wall clock, or a virtual one",
         "noticed": "new suspects of which the node is not notified yet, and whether by a timeout",
+        "own_clock": "what the node reads as `now`; set before each of its handlers",
         "own_id": "of the node",
         "pieces": "what has arrived of long messages, by source",
         "poll": "waits for messages, and for room in full inboxes",
         "read": "returns whole frames from the inbox",
         "ready": "what to do when the order to wake comes",
+        "runtime": "releases the node; None before the first trial",
         "scenario": "of the trial",
+        "segment_kinds": "those of the codec",
+        "segments": "how many of them it has sent",
         "sends_left": "until this node kills itself; 0 if that is not planned",
         "sequence": "the number of the last message sent",
         "shortest_timer": "of those that the node has set (ns)",
@@ -123,10 +130,12 @@ class EventLoop(Journal, ABC):
     scenario: Scenario
     node: Node
     own_id: int
+    own_clock: OwnClock
     codec: Codec
     kind_of: dict[type[Message], int]
     decoders: Sequence[Callable[[bytes], Message]]
     detector_kinds: frozenset[int]
+    segment_kinds: frozenset[int]
     heartbeat_kind: int
     delta_ns: int
     key: Key
@@ -161,6 +170,8 @@ class EventLoop(Journal, ABC):
         self.claim = claim
         self.read = io.read
         self.generation = -1
+        self.runtime: NodeRuntime | None = None
+        self.segments = 0
         self.traffic = 0
         self.timers: dict[str, int] = {}
         self.timer_starts: dict[str, int] = {}
@@ -250,9 +261,9 @@ class EventLoop(Journal, ABC):
         self.words[shm.TIMEOUTS] += 1
         start = self.timer_starts.pop(name)
         self.log(Record(records.TIMER, value=late, check=start, body=name.encode(), time=now))
-        sequence = self.sequence
+        messages = self.sequence - self.segments
         self.run_handler(f"the timer {name!r}", lambda: self.node.fire(name), now)
-        if self.detector is None and self.sequence > sequence:
+        if self.detector is None and self.sequence - self.segments > messages:
             self.words[shm.LAST_BEAT] = now
 
     def publish_pending(self) -> None:
@@ -274,6 +285,7 @@ class EventLoop(Journal, ABC):
 
         If it raises, report the exception and exit the process.
         """
+        self.own_clock.time = now
         try:
             handle()
             self.apply(now)
@@ -287,8 +299,17 @@ class EventLoop(Journal, ABC):
         self.words[shm.HANGS] = isinstance(error, HandlerTimeoutError)
         description = format_handler_error(self.scenario, self.position, event, error)
         self.memory.write_error(self.position, description)
+        with suppress(*HANDLER_ERRORS):  # the first error is the one to report
+            self.release_node()
         self.words[shm.PENDING] = shm.FAILED
         os._exit(1)
+
+    def release_node(self) -> None:
+        """Let the node release what it holds, if it has not yet; it then handles no more events."""
+        if self.runtime is not None and self.runtime.release_hook:
+            self.silenced = True
+            self.timers.clear()
+            self.runtime.release()
 
     def wake(self) -> None:
         """Run the actions that were waiting for the WAKE command."""
@@ -382,6 +403,8 @@ class EventLoop(Journal, ABC):
             if depth > self.depth:
                 self.depth = words[shm.RECEIVED_DEPTH] = depth
             words[RECEIVED] += 1
+            if kind in self.segment_kinds:
+                words[shm.RECEIVED_SEGMENTS] += 1
             at = self.log_next
             if at < self.messages_end:
                 pack_received(self.map, at, RECEIVE, source, kind, sequence, number, due, now)
@@ -399,6 +422,7 @@ class EventLoop(Journal, ABC):
                 self.last = msg
                 self.last_body = body
                 self.last_kind = kind
+                self.own_clock.time = now
                 if not self.node.deliver(source, port, (number, down), msg):
                     words[shm.STALE] += 1
                 if self.node.effects or self.node.epoch != self.epoch:
@@ -434,6 +458,7 @@ class EventLoop(Journal, ABC):
             self.log(Record(records.EPOCH, number=node.epoch, sequence=work, time=now))
         if self.drifting is not None:
             self.drifting.retime(node, done)
+            self.words[shm.SLOW_CLOCK] = self.drifting.slow_ns
         depth = self.depth + 1
         # With `match`, a message took 1.04 times as much CPU time: patterns test instances
         for effect in node.effects:
@@ -446,6 +471,10 @@ class EventLoop(Journal, ABC):
                 kind = self.last_kind
                 its_depth = 0 if kind in self.detector_kinds else depth
                 peer, port = node.links[effect.port]
+                if kind in self.segment_kinds:
+                    self.segments += 1
+                    self.dispatch(peer, kind, self.last_body, port, its_depth, now, done)
+                    continue
                 dies = self.sends_left and self.is_at_crash_point()
                 if dies and not self.dies_after:
                     self.die()
@@ -564,7 +593,8 @@ class EventLoop(Journal, ABC):
         word = shm.DUPLICATED if copies else shm.DROPPED
         number, _ = self.key
         self.log(Record(what, peer, 0, kind, self.sequence, number=number, time=now))
-        self.words[word] += 1
+        if kind not in self.segment_kinds:
+            self.words[word] += 1
 
     def log_full_inbox(self, peer: Position, is_full: bool) -> None:
         self.log(Record(records.INBOX_FULL, peer, value=is_full, time=self.clock()))

@@ -11,6 +11,7 @@ import msgspec
 from algorithms.model import Message, SetTimer
 from bench.engines.base.handler_errors import HANDLER_ERRORS
 from bench.engines.base.node_factory import node_maker, seed_process
+from bench.engines.base.node_runtime import NodeRuntime
 from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.ipc import pipe_frames
 from bench.engines.processes.ipc import shared_memory as shm
@@ -63,6 +64,7 @@ class Worker(SuspectingLoop):
                 self.catch_up()
             case NodeCommand.COLLECT:
                 self.measure_usage()
+                self.release_node()
             case NodeCommand.MARKER:
                 self.words[shm.HELD] = len(self.delayed.held)
             case _:
@@ -88,16 +90,13 @@ class Worker(SuspectingLoop):
         An `incarnation` above 0 is a restart after a crash, which restores its counters from the
         log.
         """
+        self.release_node()
         self.generation = generation
         self.incarnation = incarnation
         self.scenario = self.memory.read_scenario()
         use_measurements(self.scenario.measurements or {})
         self.delta_ns = int(self.scenario.delta * 1e9)
-        self.codec = get_codec(self.scenario.algorithm)
-        self.kind_of = self.codec.kind_of
-        self.decoders = self.codec.decoders
-        self.detector_kinds = self.codec.detector_kinds
-        self.heartbeat_kind = self.kind_of[Heartbeat]
+        self.load_codec()
         if incarnation == 0:
             self.memory.clear(self.position)
             self.delayed.clear()
@@ -130,7 +129,6 @@ class Worker(SuspectingLoop):
 
         # Faults
         self.slow = 0.0
-        self.drifting = self.scenario.start_clock(self.position)
         self.sends_left = 0
         self.dies_after = False
         self.suspected = set(self.scenario.dead)
@@ -145,12 +143,28 @@ class Worker(SuspectingLoop):
             self.read_network()
         skip_usage(self.words, read_own_usage())
 
+    def load_codec(self) -> None:
+        """Look up the message kinds of the algorithm once, since each hop needs them."""
+        self.codec = get_codec(self.scenario.algorithm)
+        self.kind_of = self.codec.kind_of
+        self.decoders = self.codec.decoders
+        self.detector_kinds = self.codec.detector_kinds
+        self.segment_kinds = self.codec.segment_kinds
+        self.heartbeat_kind = self.kind_of[Heartbeat]
+
     def replace_node(self) -> None:
         """Create the instance of the algorithm for this trial and incarnation."""
         with suppress(AttributeError):
             del self.node  # first, or the peak RSS would hold two nodes
         seed_process(self.scenario, f"{self.position}/{self.incarnation}")
-        make_node = node_maker(self.scenario, self.scenario.steady)
+        self.runtime = NodeRuntime(self.scenario, {self.position: self.words[shm.SINCE]})
+        self.own_clock = self.runtime.clock_of(self.position)
+        self.drifting = self.runtime.drifting.get(self.position)
+        if self.incarnation > 0:
+            self.own_clock.time = self.clock()
+        if self.drifting is not None:
+            self.drifting.slow_ns = self.words[shm.SLOW_CLOCK]
+        make_node = node_maker(self.scenario, self.scenario.steady, runtime=self.runtime)
         self.node = make_node(self.position, self.incarnation)
 
     def restore_counters(self) -> None:

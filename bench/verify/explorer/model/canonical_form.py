@@ -23,7 +23,7 @@ from bench.verify.explorer.model.node_copy import list_slots
 IMMUTABLE_TYPES = frozenset({int, str, bytes, range, type(None)})  # equal values behave alike
 # Attributes that only an engine uses
 ENGINE_ATTRIBUTES: dict[type, set[str]] = {
-    Node: {"links"},
+    Node: {"links", "_Node__due"},
     Reelection: {"world"},
     ProgramNode: {"seat"},
 }

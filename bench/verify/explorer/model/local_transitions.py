@@ -16,6 +16,7 @@ from algorithms.model import (
     Send,
     SetTimer,
 )
+from algorithms.node_clock import NoClockError
 from algorithms.reelection import Reelection
 from bench.engines.base.fault_injector import choose_suspicions
 from bench.engines.base.handler_errors import (
@@ -26,7 +27,7 @@ from bench.engines.base.handler_errors import (
     name_error,
 )
 from bench.engines.base.node_factory import node_maker
-from bench.errors import HandlerTimeoutError
+from bench.errors import HandlerTimeoutError, ReadsClockError
 from bench.trial.execution_record import EventKind, kinds_of
 from bench.trial.guards.handler_timeout import watch_handlers
 from bench.trial.guards.redirect_rngs import RedirectedRandom
@@ -127,13 +128,23 @@ class LocalTransitions:
 
     def make_node(self, position: Position, incarnation: int = 0) -> Node:
         """Create a node, with its own substitute for any shared RNG that it uses."""
-        if not self.randomness.shared_rngs:
-            return make_node(self.make, self.rules.scenario, position, incarnation)
-        seed = f"{self.rules.scenario.seed}/{position}/{incarnation}"
-        RedirectedRandom.running = ScriptedRandom(seed)
-        node = make_node(self.make, self.rules.scenario, position, incarnation)
-        vars(node)[SHARED_RNG_ATTRIBUTE] = RedirectedRandom.running
+        if self.randomness.shared_rngs:
+            seed = f"{self.rules.scenario.seed}/{position}/{incarnation}"
+            RedirectedRandom.running = ScriptedRandom(seed)
+        try:
+            node = make_node(self.make, self.rules.scenario, position, incarnation)
+        except NoClockError as error:
+            raise self.refuse_clock(error) from None
+        if self.randomness.shared_rngs:
+            vars(node)[SHARED_RNG_ATTRIBUTE] = RedirectedRandom.running
         return node
+
+    def refuse_clock(self, error: NoClockError) -> ReadsClockError:
+        """Return the exception that ends a search in which a node reads its clock."""
+        _, line = find_line(self.rules.node_class, error)
+        reads = f"{self.rules.scenario.algorithm} reads self.now{line}"
+        hint = "use run, trace or live, or the timelines of verify"
+        return ReadsClockError(f"{reads}, and the model checker's steps have no time; {hint}")
 
     def register(
         self,
@@ -290,6 +301,8 @@ class LocalTransitions:
             RedirectedRandom.running = vars(node)[SHARED_RNG_ATTRIBUTE]
         try:
             self.dispatch(found, event)
+        except NoClockError as error:
+            raise self.refuse_clock(error) from None
         except (HandlerTimeoutError, MemoryError) as error:
             what = f"on_{event.what}"
             if isinstance(event, Delivery):

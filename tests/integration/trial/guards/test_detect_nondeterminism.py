@@ -66,7 +66,10 @@ def test_random_numbers_follow_from_the_seed(tmp_path: Path, draw: str) -> None:
 @pytest.mark.parametrize(
     ("line", "says"),
     [
-        ("self.born = time.time()", "time.time may give other results with the same seed; let set_timer measure time"),
+        (
+            "self.born = time.time()",
+            "time.time may give other results with the same seed; read the node's clock, self.now",
+        ),
         ("self.born = perf_counter()", "perf_counter may give other"),
         ("self.born = datetime.datetime.now()", "datetime.datetime.now may give other"),
         ("self.mark = os.urandom(4)", "os.urandom may give other results with the same seed; draw from self.rng"),
