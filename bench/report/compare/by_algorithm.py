@@ -13,7 +13,7 @@ from bench.report.compare.comparison import (
     PAYLOAD,
     RATES,
     SEVERITY,
-    SIDE_TIMES,
+    SIDE_MEASURES,
     TIME_COLUMNS,
     UNGATED,
     ComparedValue,
@@ -24,6 +24,7 @@ from bench.report.compare.names import MEASURE_LABELS, name_algorithm, name_faul
 from bench.report.data.classification import BROKEN, FAILURES
 from bench.report.data.grouping import CellKey
 from bench.report.data.measures import (
+    ALL_MESSAGES,
     DETECTION,
     DOWNTIME,
     HOPS,
@@ -36,7 +37,7 @@ from bench.trial.format_names_and_units import algorithm_label, format_ms, join_
 
 BY_TYPE = "by type"  # stands for the count of any message type
 # These are parts of a time, or other views of it
-DETAILS = (HOPS.column, DETECTION.column, LEADERLESS.column)
+DETAILS = (HOPS.column, DETECTION.column, LEADERLESS.column, ALL_MESSAGES.column)
 SPLIT_BRAINS = ("split brain", "two leaders")
 # The measures of a topic move together, so a line names only the first of them that changed
 TOPICS = (
@@ -46,7 +47,7 @@ TOPICS = (
     (BY_TYPE, MESSAGES.column, PAYLOAD.column),
     RATES,
     (LATENCY.column, DOWNTIME.column, *(it for it in UNGATED if it not in DETAILS)),
-    *((column,) for column in SIDE_TIMES),
+    *((column,) for column in SIDE_MEASURES if column not in DETAILS),
     DETAILS,
 )
 MAX_FAULTS = 3  # that a clause names

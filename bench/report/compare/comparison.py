@@ -9,6 +9,7 @@ from bench.report.data.classification import Outcome, mark_outcome
 from bench.report.data.conditions import NamedConditions
 from bench.report.data.grouping import CellKey, mark_virtual
 from bench.report.data.measures import (
+    ALL_MESSAGES,
     CPU_TIME,
     DOWNTIME,
     FAILOVER,
@@ -44,14 +45,15 @@ STALE_LEADER = Measure(
     compute=lambda trials: trials["overlap_s"].mask(mark_outcome(trials, Outcome.SPLIT_BRAIN)),
 )
 # Only some runs have these, and each is tested apart from the times of the election
-_SIDE_TIMES = (STALE_LEADER, VIRTUAL_CPU)
-SIDE_TIMES = tuple(measure.column for measure in _SIDE_TIMES)
+_SIDE_MEASURES = (STALE_LEADER, VIRTUAL_CPU, ALL_MESSAGES)
+SIDE_MEASURES = tuple(measure.column for measure in _SIDE_MEASURES)
 IDLE_RATES = (IDLE_MESSAGES, IDLE_BYTES)
 _TRAFFIC = (MESSAGES, PAYLOAD, *IDLE_RATES, HEARTBEATS, HEARTBEAT_BYTES)
-COMPARED = {it.column: it for it in (*_TRAFFIC, *MEASURES, *SYSTEM_MEASURES, *_SIDE_TIMES)}
-# More of these fails a comparison; other measures are only reported
+COMPARED = {it.column: it for it in (*_TRAFFIC, *MEASURES, *SYSTEM_MEASURES, *_SIDE_MEASURES)}
+# More of these fails a comparison; other measures are only reported.
+# `ALL_MESSAGES` is one of those, since it grows with the downtime
 GATED = tuple(measure.column for measure in _TRAFFIC)
-UNGATED = tuple(it for it in COMPARED if it not in (*GATED, *SIDE_TIMES))
+UNGATED = tuple(it for it in COMPARED if it not in (*GATED, *SIDE_MEASURES))
 RATES = tuple(measure.column for measure in (*IDLE_RATES, HEARTBEATS, HEARTBEAT_BYTES))
 # A reader is spared a change in bytes if their messages have the same verdict
 EXPLAINED_BY = {

@@ -11,7 +11,7 @@ from bench.report.compare.comparison import (
     GATED,
     RATE,
     RATES,
-    SIDE_TIMES,
+    SIDE_MEASURES,
     TIME_COLUMNS,
     ComparedValue,
     Difference,
@@ -256,7 +256,7 @@ def find_untimed(results: Results, changes: list[ComparedValue]) -> set[CellKey]
     changes = [change for change in changes if change.verdict is not Difference.UNCLEAR]
     cells = set[CellKey]()
     # These may be left out whatever the number of trials
-    for column in set(TIME_COLUMNS) - set(SIDE_TIMES):
+    for column in set(TIME_COLUMNS) - set(SIDE_MEASURES):
         timed = find_cells(results.trials[COMPARED[column].evaluate(results.trials) > 0])
         # The downtime replaces the failover time, which a run lacks if its leader stayed
         standing_in = {column, DOWNTIME.column} if column == FAILOVER.column else {column}

@@ -12,7 +12,7 @@ from bench.report.compare.comparison import (
     GATED,
     PAYLOAD,
     RATES,
-    SIDE_TIMES,
+    SIDE_MEASURES,
     TIME_COLUMNS,
     UNGATED,
     VIRTUAL_CPU,
@@ -47,7 +47,7 @@ FAMILIES = (
     (MESSAGES.column,),
     tuple(column for column in GATED if column != MESSAGES.column),
     UNGATED,
-    *((column,) for column in SIDE_TIMES),
+    *((column,) for column in SIDE_MEASURES),
 )
 # No machine makes an algorithm send more messages, or take more hops
 COUNTS = (MESSAGES.column, PAYLOAD.column, HOPS.column)

@@ -36,6 +36,8 @@ CATEGORICAL: tuple[str, ...] = ("algorithm", "fault", *REFINEMENTS)
 CATEGORICAL += tuple(name for name, it in CONDITION_OPTIONS.items() if it.is_categorical)
 # Axes only where they keep trials apart. Elsewhere, a parameter may have such a name
 RARE_AXES = (*REFINEMENTS, "horizon", "costs")
+# A fault chooses these unless the user does: a cut, for example, has the direct detector
+IMPLIED_BY_FAULT = ("detector", "heartbeat.direct", "heartbeat.probe")
 # A trial without such a fault is the start of its sweep
 ZERO_IF_ABSENT = ("loss", "duplicate", "reorder", "delay", "write", "drift")
 WORDS = {
@@ -125,6 +127,8 @@ class Coordinates(NamedTuple):
     options: dict[str, Axis]  # also those with one value
     axes: dict[str, Axis]
     cells: dict[CellKey, dict[str, Value]]  # an option that does not apply to a cell is missing
+    # Options that change only with the fault. They describe a cell, but set no cells apart
+    implied: list[str]
 
     def list_values(self, name: str) -> list[Value]:
         """List the values of an option: numbers ascending, and texts as they ran."""
@@ -202,7 +206,9 @@ def find_axes(results: Results, *asked: str) -> Coordinates:
     for name, axis in options.items():
         if _varies(cells.values(), name, () if name in shared else ("algorithm",)):
             axes[name] = axis
-    return Coordinates(options, axes, cells)
+    by_fault = [cell.texts | {"fault": cell.fault.text} for cell in texts]
+    implied = [it for it in IMPLIED_BY_FAULT if not _varies(by_fault, it, ("algorithm", "fault"))]
+    return Coordinates(options, axes, cells, implied)
 
 
 def _add_defaults(typed: pd.DataFrame, manifest: Manifest) -> list[str]:

@@ -20,6 +20,7 @@ from bench.report.data.classification import Outcome, mark_outcome
 from bench.report.data.conditions import Stage
 from bench.report.data.statistic import Estimate, Sample, Statistic
 from bench.trial.format_names_and_units import (
+    MIN_DISPLAYED_TIME_S,
     format_availability,
     format_count,
     format_ms,
@@ -177,6 +178,17 @@ MESSAGES = Measure(
     explanation="plus {} suspicions",
     omission="without suspicions",
 )
+ALL_MESSAGES = Measure(
+    name="All messages",
+    column="all_messages",
+    unit="messages",
+    note="The cost of an outage: the messages, plus every heartbeat and suspicion of the downtime. "
+    "A message that takes a path of a graph counts once for each link.",
+    # Omega's first leader serves as soon as real processes have started, which is no outage
+    compute=lambda trials: trials["all_messages"].where(
+        (trials["all_messages"] > 0) | (trials["downtime_s"] >= MIN_DISPLAYED_TIME_S)
+    ),
+)
 FAILOVER = Measure(
     name="Failover",
     column="failover_time_s",
@@ -236,7 +248,7 @@ LEADERLESS = Measure(
     "paused one does not.",
 )
 # In the order of the columns
-MEASURES = [MESSAGES, FAILOVER, LATENCY, HOPS, DOWNTIME, DETECTION, LEADERLESS]
+MEASURES = [MESSAGES, ALL_MESSAGES, FAILOVER, LATENCY, HOPS, DOWNTIME, DETECTION, LEADERLESS]
 
 # A run on a graph shows it beside the messages
 LEADER_DISTANCE = Measure(

@@ -248,6 +248,7 @@ class PanelMaker:
         options = table.coordinates.options.values()
         # A fault's value that was asked for is no longer in the fault, so a title must have it
         shown = [axis for axis in options if axis.name in table.coordinates.axes or axis.is_numeric]
+        shown = [axis for axis in shown if axis.name not in table.coordinates.implied]
         further = [axis for axis in shown if axis not in taken]
         self.curve_axes = [axis for axis in further if axis.is_parameter]
         self.panel_axes = [axis for axis in further if not axis.is_parameter]

@@ -9,6 +9,7 @@ import pytest
 from bench import api
 from bench.report.export import parse_where
 from bench.report.plots.paper import write_paper
+from bench.report.table.query import Question, query
 from tests.helpers.commands import bench
 from tests.helpers.fake_runs import lossy, write_run
 from tests.helpers.in_process import succeed
@@ -88,3 +89,16 @@ def test_the_caption_of_a_plot_leaves_out_the_panels_that_it_does_not_draw(tmp_p
     assert "Ring" not in succeed("report", str(tmp_path / "run"), f"--export={tmp_path}/a.svg", *choice).stdout
     assert "Ring" not in (tmp_path / "a.svg").read_text()
     assert "Ring 1 of 1" in succeed("report", str(tmp_path / "run"), f"--export={tmp_path}/a.md", *choice).stdout
+
+
+def test_the_detector_that_a_fault_implies_gives_no_panel_but_one_that_is_swept_does(tmp_path):
+    options = {"engine": "simulate", "algorithms": "raft,bully", "nodes": 3, "trials": 1, "profile": "default"}
+
+    def list_panels(name, **more):
+        run = api.run(**options, **more, out=tmp_path / name)
+        return [panel.x_values for panel in query(run, Question("downtime", "fault", "median", {})).panels]
+
+    faults = ["none", "leader-crash", "cut:leader,for=1s"]
+    assert list_panels("implied", faults=",".join(faults)) == [faults]
+    faults = ["leader-crash", "crash:f1"]
+    assert list_panels("swept", faults=",".join(faults), detector="heartbeat,heartbeat:direct") == [faults, faults]

@@ -269,3 +269,16 @@ def test_no_mean_leaves_out_a_cell_that_lost_its_leader(tmp_path) -> None:
         lines = describe_changes(compare_results(*pair))
         assert sum(line.startswith(("downtime", "latency")) for line in lines) == 2
         assert not [line for line in lines if "geometric mean" in line]
+
+
+def test_all_messages_are_shown_but_never_decide(tmp_path) -> None:
+    def costing(*counts):
+        return served(0.3) | SIMULATED | {"seed": [*range(len(counts))], "all_messages": list(counts), "messages": 16}
+
+    cells = {"many": (costing(*[50] * 30), costing(*[500] * 30)), "few": (costing(50, 50), costing(500, 500))}
+    cells["older"] = (costing(None, None), costing(500, 500))
+    before, after = two_runs(tmp_path, cells)
+    comparison = compare_results(before, after)
+    shown = [(it.cell.algorithm, it.what, it.after, it.verdict) for it in comparison.shown if it.verdict != "same"]
+    assert shown == [("many", "all_messages", 500, "changed")]
+    assert not comparison.fails

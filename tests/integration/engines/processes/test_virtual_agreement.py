@@ -124,7 +124,7 @@ def expect_columns(simulated, scenario):
         if column in HEARTBEAT_COUNTS and scenario.heartbeats:
             tolerance = 3 * scenario.n * (scenario.n - 1)  # three periods in which each node sends to all
         elif column == "all_messages" and scenario.heartbeats:
-            tolerance = 2 * scenario.n - 1  # one round of the detector's heartbeats
+            tolerance = scenario.n * (scenario.n - 1)  # one such period
         elif column == "counted_s" and value:
             tolerance = 3 * simulated.heartbeat_s  # as for the heartbeats that it counts
         elif column == "timeouts" and scenario.own_heartbeat:
