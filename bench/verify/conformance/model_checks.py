@@ -52,7 +52,8 @@ def check_interleavings(algorithm: str, engine: Runner) -> None:
 def search_only_timelines(algorithm: str, reads_clock: ReadsClockError) -> None:
     """Fail if the timelines, to which the model checker gives way in `verify`, find a violation."""
     with TemporaryDirectory() as unwanted_drawings:
-        options = VerifyOptions(algorithms=(algorithm,), nodes=(3,), out=Path(unwanted_drawings))
+        out = Path(unwanted_drawings)
+        options = VerifyOptions(algorithms=(algorithm,), nodes=(3,), timelines=None, out=out)
         found = TimelineStep(options, algorithm, (1, 2, 3)).replace_model_check(reads_clock)
     if found.outcome == Decision.FAIL:
         raise NonconformingError(found.reason, REPLAY_HINT, found.replay or "")

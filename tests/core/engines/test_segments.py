@@ -3,7 +3,8 @@
 import msgspec
 import pytest
 
-from bench.engines.processes.collect.build_execution import read_observation
+from bench.engines.processes.collect.build_execution import make_execution, read_observation
+from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.recording import record
 from bench.oracle.theorem_check import sends_only_heartbeats
@@ -64,6 +65,18 @@ def test_segments_meet_link_faults_uncounted(play, fault, what, column):
     assert hit & log.segments
     assert (getattr(row, column), row.unaccounted) == (len(hit - log.segments), 0)
     assert (row.stop, row.messages, row.sent) == ("settled", 0, row.detector_messages)
+
+
+def test_the_counters_leave_segments_out_if_a_log_has_overflowed():
+    (scenario,) = plan(CONNECTING, faults="loss:0.3")
+    with LauncherClient((CONNECTING,), fixed_cost_ns=STEP_NS) as launcher:
+        observation = launcher.observe(scenario)
+    from_logs = make_execution(observation, scenario)
+    for state in observation.nodes:
+        state.after = (*state.after[: shm.LOG_LOST], 1, *state.after[shm.LOG_LOST + 1 :])
+    from_counters = make_execution(observation, scenario)
+    for name in ("sent", "bytes", "received", "dropped"):
+        assert getattr(from_counters, name) == getattr(from_logs, name), name
 
 
 def test_a_trace_shows_only_the_segments_on_the_critical_path(play):

@@ -132,3 +132,13 @@ def test_the_second_leader_of_a_real_system_with_a_quorum_is_stale() -> None:
     now = time.monotonic_ns()
     session.view_model.follow([Event(now + who, who, EventKind.ELECT, leader=who + 1) for who in (0, 1)])
     assert session.view_model.show(now + 2).headline.text.endswith("2 leads. 1 is a stale leader.")
+
+
+def test_the_page_knows_of_no_segment_and_nodes_have_clocks() -> None:
+    for name in ("Acknowledging", "PunctualLease"):
+        session = LiveSession({"algorithms": [f"tests.user_algorithms.timed:{name}"], "nodes": "3"})
+        with closing(session.run()) as running:
+            next(running)
+            read_until(session, lambda event: event.what == EventKind.ELECT)
+            assert "Ack" not in session.classes
+            assert {sent.kind for sent in session.view_model.sent} <= {-1, 0, 1}  # heartbeats, Apply, Holder

@@ -170,6 +170,16 @@ def test_clocks_drift_across_hosts(cluster):
         check_drift(lambda scenario: run_trial(pool, scenario))
 
 
+@pytest.mark.timing(reason="the nodes must agree on a leader before the horizon")
+def test_nodes_on_hosts_have_clocks_and_segments(cluster):
+    address, _ = cluster
+    algorithms = [f"tests.user_algorithms.timed:{name}" for name in ("PunctualLease", "Acknowledging")]
+    with open_pool(address, *algorithms) as pool:
+        for algorithm in algorithms:
+            row = run_trial(pool, scene(algorithm, "crash-recover:after=30ms+drift:0.1", 3, latency="10ms"))
+            assert row.error == ""
+
+
 @pytest.mark.nightly
 def test_hosts_serve_one_run_and_end_their_nodes_when_it_is_killed(cluster, tmp_path):
     address, workers = cluster
