@@ -278,17 +278,16 @@ SWEEP_ONLY_OPTIONS = tuple(name for name, it in RUN_OPTIONS.items() if not it.in
 def trace(folder: str | None, trial: int | None, out: str | None, **given: Any) -> None:
     """Show one election and its critical path: a new one, or one of the stored run RUN.
 
-    After RUN, flags such as -a, -n and -f name a plotted point, and its median trial is shown. It
-    is repeated if the run kept no events of it. TRIAL is the number of a trial with stored events.
+    After RUN, flags such as -a, -n and -f name a plotted point, and its median trial is shown.
+    TRIAL is the number of a trial. Either is repeated if the run kept no events of it.
 
     -o writes text (.txt), a player (.html), an animation (.gif), a space-time diagram (.svg, .png,
     .pdf), or a file for Perfetto (.json) or ShiViz (.log).
 
     Example: election-bench trace results/latest -a ring -n 32 -f leader-crash
     """
-    from bench.runs.single_trial import read_trace, run_one
+    from bench.runs.single_trial import run_one
     from bench.runs.storage.reader import find_run
-    from bench.runs.storage.viewpoint import read_viewpoint
     from bench.trace.print_or_export import show
 
     options = given_options(given)
@@ -302,22 +301,17 @@ def trace(folder: str | None, trial: int | None, out: str | None, **given: Any) 
         log, is_violation = run_one(options, profile)
         show(log, path)
         sys.exit(int(is_violation))
-    if options and trial is None:
-        from bench.commands.trace_point import trace_point
-
-        trace_point(find_run(folder), options, path)
-        return
-    if options:
-        raise BadInputError(
-            f"--{next(iter(options))}: RUN TRIAL names a trial already; leave it out"
-        )
-    if trial is None:
+    if trial is None and not options:
         raise BadInputError(
             "TRIAL is missing, or flags that name a point; write for example: "
             f"{format_command('trace', folder, 0)}"
         )
-    run = find_run(folder)
-    show(read_trace(run, trial, path), path, read_viewpoint(run))
+    from bench.commands.trace_point import trace_point, trace_trial
+
+    if trial is None:
+        trace_point(find_run(folder), options, path)
+    else:
+        trace_trial(find_run(folder), trial, options, path)
 
 
 @cli.command(

@@ -30,7 +30,7 @@ from bench.runs.plan.trial_numbering import Schedule, add_conditions
 from bench.runs.plan.value_sweep import expand_options
 from bench.runs.run_warnings import explain_horizon
 from bench.runs.storage.manifest import Manifest
-from bench.runs.storage.reader import read_events, read_manifest, read_rows, stored_events
+from bench.runs.storage.reader import read_events, read_manifest, read_rows
 from bench.runs.unattributed_waits import settle_clocks, warn_of_unattributed_wait
 from bench.trial.events import Log
 from bench.trial.failure_detector import split_detectors
@@ -116,17 +116,10 @@ def format_trace_command(folder: Path, manifest: Manifest, trial: int, out: obje
     return format_command("replay", folder, trial, *own, "-o", out)
 
 
-def read_trace(folder: Path, trial: int, out: Path | None) -> Log:
-    """Read the events of a stored trial. If they were not kept, the error says what repeats it."""
+def read_trace(folder: Path, trial: int) -> Log:
+    """Read the events of a stored trial."""
     manifest = read_manifest(folder)  # refuses a directory that is not a run
-    try:
-        log = read_events(folder, trial)
-    except BadInputError as error:
-        traceable = {row.trial for row in read_rows(folder) if get_engine(row.engine).recorded}
-        if trial not in traceable.difference(stored_events(folder)):
-            raise
-        command = format_trace_command(folder, manifest, trial, out or "trial.html")
-        raise BadInputError(f"{error}; this repeats it: {command}") from None
+    log = read_events(folder, trial)
     if log.by_majority is None and MAJORITY in manifest.needs.get(log.scenario.algorithm, ()):
         log.by_majority = True
     return log

@@ -89,9 +89,9 @@ def test_only_the_example_is_stored_and_any_other_can_be_repeated(run):
     (stored,) = stored_events(run.folder)
     example = list_cut_charts(run.cuts)[0].bars[0].example
     assert f" {stored} -o " in example.command
-    assert read_trace(run.folder, stored, None).scenario.fault == example.fault
-    with pytest.raises(BadInputError, match=r"this repeats it: .* replay .* 29 -o"):
-        read_trace(run.folder, 29, None)
+    assert read_trace(run.folder, stored).scenario.fault == example.fault
+    with pytest.raises(BadInputError, match="did not keep the events of trial 29"):
+        read_trace(run.folder, 29)
     logs = []
     row, _ = rerun_trial(run.folder, 29, "", keep=logs.append)
     assert (row, logs[0].trial) == (read_rows(run.folder)[29], 29)
