@@ -3,7 +3,8 @@
 Every table and figure is a view of the raw rows, and each decision is made in one place:
 
     data/results.py           which trials count
-    data/classification.py    the outcome of a trial
+    data/classification.py    the symptoms and the outcome of a trial
+    table/outcomes.py         the list of what went wrong in a cell
     data/cell_table.py        the statistics of a cell, whose samples `compare` tests
     table/                    the rankings
 

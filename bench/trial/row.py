@@ -212,6 +212,10 @@ class Trial(Row, kw_only=True):
     unattributed_s: float | None = None
     # `messages`, plus the heartbeats and suspicions of the downtime: see `outage_traffic.py`
     all_messages: int | None = None
+    # If the horizon stopped the trial: whether all live nodes followed one live leader then, and
+    # the most frequent type of message if messages went on long after that agreement
+    agreed_at_stop: bool | None = None
+    endless_message: str = ""
     # Not one column, but one for each node property: the leader's values by `leader_column`
     leader_values: dict[str, float] = {}
 

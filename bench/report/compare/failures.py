@@ -2,7 +2,6 @@
 
 from collections.abc import Container, Iterator
 from dataclasses import replace
-from typing import Any
 
 import pandas as pd
 
@@ -11,9 +10,9 @@ from bench.report.compare.evidence import ByTrial, Evidence, key_trials, weigh_e
 from bench.report.compare.paired_cells import CellPair, pair_cells
 from bench.report.compare.significance import ALPHA, Significance, fisher_test, holm_correction
 from bench.report.data.classification import BROKEN, FAILURES, MarkFailed, Outcome, mark_outcome
-from bench.report.data.grouping import CELL_COLUMNS, CellKey, mark_every_cut
+from bench.report.data.grouping import CellKey, mark_every_cut
 from bench.report.data.results import Results
-from bench.report.table.outcomes import Ending, list_endings
+from bench.report.table.outcomes import list_endings
 
 # Split brain and failed elections share the level; `two leaders` is a part of the former
 TESTED_FAILURES = 2
@@ -48,12 +47,12 @@ def compare_safety(
 
 
 def compare_outcomes(before: Results, after: Results) -> Iterator[OutcomeChange]:
-    """Yield the cells whose outcome differs between the tables of two runs."""
-    old: dict[Any, Ending] = list_endings(before, CELL_COLUMNS)
-    new = list_endings(after, CELL_COLUMNS)
-    for key, ending in old.items():
-        if key in new and new[key].outcome is not ending.outcome:
-            yield OutcomeChange(CellKey(*key), ending, new[key])
+    """Yield the cells whose outcome or symptoms differ between the tables of two runs."""
+    newer = list_endings(after)
+    for key, old in list_endings(before).items():
+        new = newer.get(key, old)
+        if (new.outcome, new.notable) != (old.outcome, old.notable):
+            yield OutcomeChange(key, old, new)
 
 
 def _count_none(pair: CellPair, what: str) -> ComparedValue:

@@ -25,9 +25,10 @@ from bench.report.compare.comparison import (
 )
 from bench.report.compare.names import MEASURE_LABELS, name_algorithm, name_fault, name_measure
 from bench.report.compare.significance import ALPHA
-from bench.report.data.classification import FAILURES, WORST_FIRST, Outcome
+from bench.report.data.classification import FAILURES, OUTCOMES, WORST_FIRST, Outcome
 from bench.report.data.grouping import CellKey
 from bench.report.data.measures import MESSAGES
+from bench.report.table.outcomes import Ending
 from bench.runs.storage.rerun_commands import format_replay
 from bench.trial.format_names_and_units import format_count, format_ms
 
@@ -82,11 +83,16 @@ def _describe_outcomes(comparison: Comparison) -> list[str]:
     changes = sorted(comparison.outcomes, key=lambda new: WORST_FIRST.index(new.after.outcome))
     lines = []
     for cell, before, after in changes[:MAX_OUTCOMES]:
-        then, now = (", ".join(ending.details) for ending in (before, after))
+        then, now = map(_describe_ending, (before, after))
         lines.append(f"outcome of {_name_cell(comparison, cell)}: {now}, was {then}")
     if others := len(changes[MAX_OUTCOMES:]):
         lines.append(f"another outcome in {pluralize(others, 'more cell')}; --json lists all")
     return lines
+
+
+def _describe_ending(ending: Ending) -> str:
+    others = [ending.describe(it) for it in ending.notable if it not in OUTCOMES]
+    return ", ".join([*ending.details, *others])
 
 
 def _name_cell(comparison: Comparison, cell: CellKey) -> str:
@@ -211,7 +217,10 @@ def make_json(comparison: Comparison) -> dict[str, Any]:
     outcomes = []
     for place, before, after in comparison.outcomes:
         cell = place._asdict() | {"n": int(place.n)}
-        outcomes.append({**cell, "before": before.outcome.value, "after": after.outcome.value})
+        for side, ending in (("before", before), ("after", after)):
+            cell[side] = ending.outcome.value
+            cell[f"symptoms_{side}"] = {it.value: ending.count_trials(it) for it in ending.symptoms}
+        outcomes.append(cell)
     return {
         **judge_comparison(comparison).as_json(),
         "before": comparison.before,

@@ -1,4 +1,8 @@
-"""Classify how each trial ended, by one rule for algorithms and real systems."""
+"""Decide what went wrong in each trial, by one rule for algorithms and real systems.
+
+A trial has any number of *symptoms*, and the worst of them is its *outcome*. To add one, add a
+`Symptom` and its rule in `_find_symptoms`. The tables, `summary.csv` and `compare` then count it.
+"""
 
 from collections.abc import Callable
 from enum import Enum
@@ -15,19 +19,50 @@ from bench.report.data.grouping import (
 )
 from bench.runs.storage.manifest import Manifest
 from bench.trial import cut_outcome
-from bench.trial.execution_record import StopReason, TrialVerdict
+from bench.trial.execution_record import EventKind, StopReason, TrialVerdict, takes_node_down
 from bench.trial.fault_log import LoggedFault, count_most_down
 from bench.trial.faults.spec import read_fault
 from bench.trial.labels import MAJORITY
 from bench.trial.two_leaders import is_split_brain
 
 
+class Symptom(Enum):
+    """What went wrong in a trial, worst first. The values are the words of a report."""
+
+    SPLIT_BRAIN = "split brain"
+    FAILED_FIRST_ELECTION = "failed first election"
+    NO_LEADER = "no leader"
+    LIVELOCK = "livelock"
+    DISAGREEMENT = "disagreement"
+    ENDLESS_MESSAGES = "endless messages"
+    ABORTED = "aborted"
+    STALE_LEADER = "stale leader"
+    REPEATED_ELECTIONS = cut_outcome.REPEATED_ELECTIONS
+    SPURIOUS_ELECTION = "spurious election"
+    OUTAGE = "outage"
+
+
+TWO_LEADERS = (Symptom.STALE_LEADER, Symptom.SPLIT_BRAIN)
+# Why a trial did not end with one leader, and why that leader was not stable
+UNELECTED = (
+    Symptom.FAILED_FIRST_ELECTION,
+    Symptom.NO_LEADER,
+    Symptom.DISAGREEMENT,
+    Symptom.ENDLESS_MESSAGES,
+    Symptom.ABORTED,
+)
+UNSTABLE = (Symptom.LIVELOCK, Symptom.REPEATED_ELECTIONS)
+SEPARATOR = ", "  # in the column `symptoms`
+
+
 class Outcome(Enum):
     """What happened to the leadership, worst first. The values are the words of a report."""
 
     SPLIT_BRAIN = "split brain"
+    FAILED_FIRST_ELECTION = "failed first election"
     NO_LEADER = "no leader"
     DISAGREEMENT = "disagreement"
+    ENDLESS_MESSAGES = "endless messages"
     ABORTED = "aborted"
     STALE_LEADER = "stale leader"
     NOT_TESTED = "not tested"
@@ -40,10 +75,36 @@ class Outcome(Enum):
 
 WORST_FIRST = list(Outcome)
 OUTCOME_TYPE = pd.CategoricalDtype([outcome.value for outcome in WORST_FIRST], ordered=True)
+# Worst first. The other symptoms leave a trial with one leader
+OUTCOMES = {
+    Symptom.SPLIT_BRAIN: Outcome.SPLIT_BRAIN,
+    Symptom.FAILED_FIRST_ELECTION: Outcome.FAILED_FIRST_ELECTION,
+    Symptom.NO_LEADER: Outcome.NO_LEADER,
+    Symptom.LIVELOCK: Outcome.NO_LEADER,
+    Symptom.DISAGREEMENT: Outcome.DISAGREEMENT,
+    Symptom.ENDLESS_MESSAGES: Outcome.ENDLESS_MESSAGES,
+    Symptom.ABORTED: Outcome.ABORTED,
+    Symptom.STALE_LEADER: Outcome.STALE_LEADER,
+}
 
 
-def classify_trials(trials: pd.DataFrame) -> "pd.Series[str]":
-    """Return the value of each valid trial's `Outcome`."""
+def list_symptoms(trials: pd.DataFrame) -> "pd.Series[str]":
+    """Return the column `symptoms`: the words for those of each valid trial, worst first."""
+    found = _find_symptoms(trials)
+    # As bits first, since a million trials have only a few combinations
+    bits = np.zeros(len(trials), dtype=int)
+    for place, symptom in enumerate(Symptom):
+        bits[found[symptom] & ~trials["invalid"]] |= 1 << place
+    combinations, codes = np.unique(bits, return_inverse=True)
+    texts = [
+        SEPARATOR.join(it.value for place, it in enumerate(Symptom) if combination & 1 << place)
+        for combination in combinations
+    ]
+    return pd.Series(pd.Categorical.from_codes(codes, pd.Index(texts)), trials.index)
+
+
+def _find_symptoms(trials: pd.DataFrame) -> "dict[Symptom, pd.Series[bool]]":
+    """Mark the trials that have each symptom."""
     is_real = trials["real"]
     # Nodes that disagree need not lead, but a real system's verdict counts its leaders
     ends_with_two = is_real & (trials["verdict"] == TrialVerdict.SPLIT)
@@ -51,27 +112,69 @@ def classify_trials(trials: pd.DataFrame) -> "pd.Series[str]":
     has_two = (trials["overlap_anywhere"] > 0) | ends_with_two
     # The violations of a real system are reused fencing tokens, also by one leader after another
     shares_term = ~is_real & mark_shared_terms(trials)
-    # The harness of real systems has judged the effect, since it knows their leases and backends
-    had_no_effect = trials["untested"] | (~is_real & _mark_too_short(trials))
     kept_quorum = (trials["downtime_s"] == 0) & (trials["leader_changes"] == 0)
-    is_split = is_split_brain(
+    is_split = (has_two | shares_term) & is_split_brain(
         commits_alone=~trials["has_quorum"], is_violated=shares_term, kept_quorum=kept_quorum
     )
 
-    # The first rule that holds decides
-    rules = {
-        Outcome.SPLIT_BRAIN: (has_two | shares_term) & is_split,
-        Outcome.NO_LEADER: ~mark_served(trials) | trials["livelock"].isin([True]),
-        Outcome.DISAGREEMENT: ~trials["elected"] & ~mark_aborted(trials),
-        Outcome.ABORTED: ~trials["elected"],
-        Outcome.STALE_LEADER: has_two,
-        Outcome.NOT_TESTED: trials["overlap_anywhere"].isna() | had_no_effect,
+    is_served = mark_served(trials)
+    is_leaderless = ~is_served & ~(is_real & is_split)
+    is_livelock = trials["livelock"].isin([True])
+    is_unsettled = is_served & ~trials["elected"] & ~is_livelock
+    is_endless = is_unsettled & (trials["endless_message"] != "")
+    is_interrupted = (trials["guard"] != "") | (trials["stop"] == StopReason.ERROR)
+    is_interrupted |= trials["agreed_at_stop"].isin([True])
+    is_aborted = is_unsettled & is_interrupted & ~is_endless
+    disagrees = is_unsettled & ~is_aborted & ~is_endless
+    # A fault that never came is not to blame
+    is_early = mark_unreached(trials)
+
+    keeps_changing = trials["cut_outcome"] == cut_outcome.CutOutcome.KEEPS_CHANGING
+    # It is right to replace a paused leader
+    due_elections = count_logged(trials, _pauses_leader)
+    # Other trials count their first election as downtime
+    has_fault = mark_faults(trials, lambda fault: bool(fault.node_faults))
+    return {
+        Symptom.SPLIT_BRAIN: is_split,
+        Symptom.FAILED_FIRST_ELECTION: is_early & (is_leaderless | disagrees),
+        Symptom.NO_LEADER: is_leaderless & ~is_early,
+        Symptom.LIVELOCK: is_livelock,
+        Symptom.DISAGREEMENT: disagrees & ~is_early,
+        Symptom.ENDLESS_MESSAGES: is_endless,
+        Symptom.ABORTED: is_aborted,
+        Symptom.STALE_LEADER: has_two & ~is_split,
+        Symptom.REPEATED_ELECTIONS: keeps_changing & ~is_livelock,
+        Symptom.SPURIOUS_ELECTION: trials["spurious_elections"] > due_elections,
+        Symptom.OUTAGE: has_fault & (trials["downtime_s"] > 0) & ~is_aborted,
     }
-    places = [WORST_FIRST.index(outcome) for outcome in rules]
-    otherwise = WORST_FIRST.index(Outcome.ONE_LEADER)
-    codes = np.select(list(rules.values()), places, otherwise)
-    outcomes = pd.Series(pd.Categorical.from_codes(codes, dtype=OUTCOME_TYPE), trials.index)
-    return outcomes.mask(trials["invalid"])
+
+
+def _pauses_leader(entry: LoggedFault) -> bool:
+    is_brief = not takes_node_down(entry.fault, entry.action)
+    return entry.hit_leader and entry.action == EventKind.PAUSE and is_brief
+
+
+def mark_symptoms(trials: pd.DataFrame, *symptoms: Symptom) -> "pd.Series[bool]":
+    """Mark the trials that have one of some symptoms."""
+    words = {symptom.value for symptom in symptoms}
+    texts = trials["symptoms"]
+    return texts.isin([it for it in texts.unique() if words.intersection(it.split(SEPARATOR))])
+
+
+def classify_trials(trials: pd.DataFrame) -> "pd.Series[str]":
+    """Return the value of each valid trial's `Outcome`."""
+    rules = [mark_symptoms(trials, symptom) for symptom in OUTCOMES]
+    outcomes = list(OUTCOMES.values())
+    # The harness of real systems has judged the effect, since it knows their leases and backends
+    had_no_effect = trials["untested"] | (~trials["real"] & _mark_too_short(trials))
+    rules.append(trials["overlap_anywhere"].isna() | had_no_effect)
+    outcomes.append(Outcome.NOT_TESTED)
+
+    # The first rule that holds decides
+    places = [WORST_FIRST.index(outcome) for outcome in outcomes]
+    codes = np.select(rules, places, WORST_FIRST.index(Outcome.ONE_LEADER))
+    column = pd.Series(pd.Categorical.from_codes(codes, dtype=OUTCOME_TYPE), trials.index)
+    return column.mask(trials["invalid"])
 
 
 def correct_cut_outcomes(trials: pd.DataFrame) -> "pd.Series[str]":
@@ -104,9 +207,9 @@ def mark_served(trials: pd.DataFrame) -> "pd.Series[bool]":
     return stored.fillna(trials["elected"] | is_divided).astype(bool)
 
 
-def mark_aborted(trials: pd.DataFrame) -> "pd.Series[bool]":
-    """Mark the trials that a guard or an error stopped, whether or not their nodes agreed."""
-    return ~trials["elected"] & ((trials["guard"] != "") | (trials["stop"] == StopReason.ERROR))
+def mark_unfinished(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials that ended without one stable leader that all live nodes follow."""
+    return ~trials["elected"] | mark_symptoms(trials, *UNELECTED, *UNSTABLE)
 
 
 def mark_cut_off(trials: pd.DataFrame) -> "pd.Series[bool]":
@@ -115,9 +218,9 @@ def mark_cut_off(trials: pd.DataFrame) -> "pd.Series[bool]":
 
 
 def mark_unreached(trials: pd.DataFrame) -> "pd.Series[bool]":
-    """Mark the trials that the horizon stopped before their first fault."""
+    """Mark the trials that failed, or that the horizon stopped, before their first fault."""
     is_due = (trials["faults_planned"] > 0) & (trials["faults_fired"] == 0)
-    return is_due & (trials["stop"] == StopReason.HORIZON)
+    return is_due & ((trials["stop"] == StopReason.HORIZON) | ~trials["elected"])
 
 
 def mark_no_majority(trials: pd.DataFrame) -> "pd.Series[bool]":
@@ -127,21 +230,17 @@ def mark_no_majority(trials: pd.DataFrame) -> "pd.Series[bool]":
 
 
 def _mark_failed(trials: pd.DataFrame) -> "pd.Series[bool]":
-    """Mark the trials that ended without a stable leader that all live nodes agree on.
-
-    Under `cut:every`, what held during the cut counts, too.
-    """
+    """Mark the unfinished trials. Under `cut:every`, what held during the cut counts, too."""
     failed_in_cut = mark_every_cut(trials) & trials["cut_outcome"].isin(cut_outcome.FAILURES)
-    return ~trials["elected"] | trials["livelock"].isin([True]) | failed_in_cut
+    return mark_unfinished(trials) | failed_in_cut
 
 
 MarkFailed = Callable[[pd.DataFrame], "pd.Series[bool]"]
 BROKEN = "broken promises"
-# What a comparison counts. A trial has only its worst outcome, which must not hide that another
-# failure is new. So a trial with split brain also counts for each other rule that holds
+# What a comparison tests
 FAILURES: dict[str, MarkFailed] = {
     BROKEN: lambda trials: trials["broken"],
-    "split brain": lambda trials: mark_outcome(trials, Outcome.SPLIT_BRAIN),
+    "split brain": lambda trials: mark_symptoms(trials, Symptom.SPLIT_BRAIN),
     "failed elections": _mark_failed,
     "two leaders": mark_shared_terms,
 }

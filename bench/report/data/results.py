@@ -121,11 +121,12 @@ class Results:
         fault_spec: the fault alone, as it is stored and as `--faults` accepts it. If a run
             has two spellings of a fault or of an option, all its trials have the same one.
         invalid_reason, invalid, elected, finished, broken: as this module defines them.
+        symptoms: all that went wrong, in the words of `Symptom`.
         outcome: what happened to the leadership, in the words of `Outcome`; missing if invalid.
         has_quorum: whether a leader cannot commit without a majority.
         no_majority: whether half of the nodes or more were down at some time.
-        downtime_s: as it is stored, but infinite if no leader serves at the end. Otherwise it is
-            missing if the horizon came before the fault.
+        downtime_s: as it is stored, but infinite if no leader serves at the end. It is missing if
+            the fault never came.
         real: whether the trial is of a real system.
         untested: whether its fault had no effect there, so that it says nothing about split brain.
         on_other_host: whether its times are excluded, because most trials of its size and fault

@@ -1,20 +1,20 @@
 """Tabulate every cell of a run, for the page."""
 
 from collections.abc import Callable, Iterator
-from typing import Any
 
+import numpy as np
 import pandas as pd
 
-from bench.report.data.aggregates import count_trials
-from bench.report.data.classification import Outcome, mark_cut_off, mark_outcome, mark_shared_terms
-from bench.report.data.grouping import CELL_COLUMNS, depends_on_delta, read_cells
+from bench.report.data.classification import mark_cut_off, mark_shared_terms
+from bench.report.data.grouping import CELL_COLUMNS, Values, depends_on_delta, group_trials
 from bench.report.data.measures import LEADERLESS, MESSAGES
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
 from bench.report.table.grids import Grid, make_grid
-from bench.report.table.outcomes import TO_THE_END, Ending, list_failed
+from bench.report.table.outcomes import TO_THE_END, Ending
 from bench.report.table.sections import Section, list_sections
 from bench.report.table.system_cells import SystemCell, list_system_cells
+from bench.runs.storage.reader import stored_events
 from bench.trial.execution_record import StopReason
 from bench.trial.format_names_and_units import (
     FAILS,
@@ -24,7 +24,7 @@ from bench.trial.format_names_and_units import (
     format_span,
 )
 
-MAX_TRIALS_NAMED = 3  # of those that went wrong
+MAX_TRIALS_NAMED = 3  # for each symptom
 EMPTY_CELL = "—"  # an empty cell
 NAME_HEAD = "Election"  # of the column that names the fault
 SPELLING = "spelling"  # of the fault on the command line; no column, but the tooltip of its name
@@ -70,17 +70,19 @@ def list_lines(results: Results) -> list[TableLine]:
 def _list_algorithms(book: Results) -> Iterator[TableLine]:
     baseline = Baseline(book.before)
     trials = book.trials
-    causes = _mark_causes(trials)
-    counts = read_cells(count_trials(trials, CELL_COLUMNS, causes))
-    wrong = trials["broken"] | causes["violations"] | ~trials["elected"]
-    wrong |= mark_outcome(trials, Outcome.NO_LEADER) | trials["livelock"].isin([True])
-    numbers = trials.loc[wrong, [*CELL_COLUMNS, "trial"]].groupby(CELL_COLUMNS)["trial"]
-    odd = numbers.agg(list).to_dict()
+    cells = group_trials(trials)
+    numbers = trials["trial"].to_numpy()
+    causes = {words: marks.to_numpy() for words, marks in _mark_causes(trials).items()}
+    stored = stored_events(book.folder)
     waited = trials.loc[depends_on_delta(trials), [*CELL_COLUMNS, "delta_s"]]
     deltas = waited.groupby(CELL_COLUMNS)["delta_s"].max().to_dict()
     for section in list_sections(book):
         for key, (name, ending) in zip(section.keys, section.endings.items(), strict=True):
             change = baseline.compare_outcome(section, name)
+            wrong = _list_symptoms(ending, stored)
+            for words, marks in causes.items():
+                if len(own := numbers[cells[key]][marks[cells[key]]]):
+                    wrong.append(f"{words.format(len(own))} ({_name_trials(own, stored)})")
             yield {
                 "Algorithm": book.variant(name).label,
                 NAME_HEAD: section.title,
@@ -92,7 +94,7 @@ def _list_algorithms(book: Results) -> Iterator[TableLine]:
                 **_format_measures(section, baseline, name),
                 **_format_two_leaders(ending),
                 "δ, ms": _format_optional(deltas.get(key)),
-                "What went wrong": _format_failures(ending, counts[key], odd.get(key, [])),
+                "What went wrong": "; ".join(wrong),
             }
 
 
@@ -129,9 +131,9 @@ def _list_systems(systems: Results) -> Iterator[TableLine]:
         accepted = ""
         if tally.stale_acts > 0:
             accepted = f"{tally.stale_accepted:,.0f} of {tally.stale_acts:,.0f}"
-        wrong = f"{tally.untested:,} {NOT_TESTED}" if tally.untested else ""
-        if cell.failed:
-            wrong = f"{cell.failed:,} had no single leader when the trial ended"
+        wrong = _list_symptoms(ending, stored=[])
+        if tally.untested:
+            wrong.append(f"{tally.untested:,} {NOT_TESTED}")
         yield {
             "Algorithm": cell.key.algorithm,
             "Settings": cell.key.parameters,
@@ -145,7 +147,7 @@ def _list_systems(systems: Results) -> Iterator[TableLine]:
             **_format_estimates(cell, before),
             "Writes lost": _format_optional(tally.acked_lost or None, format_count),
             "Stale operations accepted": accepted,
-            "What went wrong": wrong,
+            "What went wrong": "; ".join(wrong),
         }
 
 
@@ -171,42 +173,32 @@ def _format_optional(value: float | None, write: Callable[[float], str] = format
     return write(value)
 
 
-# What the outcomes of the trials do not say
-CAUSE_TEMPLATES = {
-    "broken": "✗ {:,} violated a property",
-    "no_quorum": "{:,} had no quorum left",
-    "horizon": "{:,} reached the horizon",
-    "guard": "{:,} ran into the limit on messages and timers",
-    "error": "{:,} ended in an error",
-    "invalid": "{:,} invalid",
-}
-
-
 def _mark_causes(trials: pd.DataFrame) -> "dict[str, pd.Series[bool]]":
-    """Mark the trials that have each cause. Like the outcomes, most count only valid trials."""
+    """Mark what the symptoms do not say, by the words for its count. Most count valid trials."""
     is_valid = ~trials["invalid"]
     return {
-        "no_quorum": is_valid & trials["no_quorum"].isin([True]),
-        "horizon": is_valid & mark_cut_off(trials),
-        "guard": is_valid & (trials["guard"] != ""),
-        "error": trials["stop"] == StopReason.ERROR,
-        "violations": mark_shared_terms(trials),
+        "✗ {:,} violated a property": trials["broken"],
+        "{:,} had split brain that the safety property forbids": mark_shared_terms(trials),
+        "{:,} had no quorum left": is_valid & trials["no_quorum"].isin([True]),
+        "{:,} reached the horizon": is_valid & mark_cut_off(trials),
+        "{:,} ran into the limit on messages and timers": is_valid & (trials["guard"] != ""),
+        "{:,} ended in an error": trials["stop"] == StopReason.ERROR,
+        "{:,} invalid": ~is_valid,
     }
 
 
-def _format_failures(ending: Ending, cell: dict[Any, Any], odd: list[int]) -> str:
-    """Format the failures of a cell and their causes, with the numbers of some trials."""
-    parts = list_failed([ending])
-    for column, words in CAUSE_TEMPLATES.items():
-        if count := cell[column]:
-            parts.append(words.format(count))
-    if cell["violations"]:
-        parts.append("split brain that the safety property forbids")
-    if not parts:
-        return ""
-    named = [str(trial) for trial in odd[:MAX_TRIALS_NAMED]]
-    if len(odd) > MAX_TRIALS_NAMED:
+def _list_symptoms(ending: Ending, stored: list[int]) -> list[str]:
+    """Say how often each symptom of a cell occurred, and in which trials."""
+    return [
+        f"{ending.describe(it)} ({_name_trials(ending.symptoms[it].numbers, stored)})"
+        for it in ending.notable
+    ]
+
+
+def _name_trials(numbers: Values, stored: list[int]) -> str:
+    """Name a few trials: first those with stored events, since a repeated one may end otherwise."""
+    is_kept = np.isin(numbers, stored)
+    named = list(map(str, np.append(numbers[is_kept], numbers[~is_kept])[:MAX_TRIALS_NAMED]))
+    if len(numbers) > MAX_TRIALS_NAMED:
         named.append("…")
-    trials = "trials" if len(odd) > 1 else "trial"
-    flaws = "; ".join(parts)
-    return f"{flaws} ({trials} {', '.join(named)})"
+    return f"{'trials' if len(numbers) > 1 else 'trial'} {', '.join(named)}"

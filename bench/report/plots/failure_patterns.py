@@ -164,6 +164,7 @@ def _describe_row(chart: PatternChart, row: Property) -> str:
         Property.COST: "mean messages of the elections, without heartbeats and suspicions",
     }
     additions = {
+        "; if most trials had none, of those with an outage": any(it.outages for it in cells),
         "; red: some trials ended without a leader": Mark.NO_LEADER in marks,
         "; red: split brain": Mark.TWO_LEADERS in marks,
         "; hollow: a stale leader": Mark.STALE_LEADER in marks,
@@ -245,7 +246,9 @@ def _format_cell(cell: PatternCell) -> str:
     is_leaderless = cell.mark in (Mark.NO_LEADER, Mark.NO_QUORUM) and cell.length is None
     if is_leaderless and cell.marked < cell.trials:
         return f"{cell.text} {cell.marked:,}/{cell.trials:,}"
-    return f"stale {cell.text}" if cell.mark is Mark.STALE_LEADER else cell.text
+    if cell.mark is Mark.STALE_LEADER:
+        return f"stale {cell.text}"
+    return cell.outages or cell.text
 
 
 def _write(axes: Axes, place: tuple[float, float], text: str, **look: Any) -> None:

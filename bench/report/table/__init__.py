@@ -2,7 +2,7 @@
 
 The page, the terminal, Markdown, LaTeX, the notebook and the main plots only render it.
 
-    outcomes    how the trials of a cell ended
+    outcomes    how the trials of a cell ended, and the list of its symptoms
     cells       a row of the table of cells, and whether it can be compared
     sections    the cells of equal conditions and size, and which are best
     caveats     why some are not ranked

@@ -3,6 +3,7 @@
 import math
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
+from operator import methodcaller
 
 from bench._support.plural import pluralize
 from bench.report.data.axes import Axis
@@ -12,7 +13,7 @@ from bench.report.data.statistic import MEDIAN, Statistic
 from bench.report.table.by_axis import AxisTable, Point
 from bench.report.table.caveats import list_caveats, list_omissions
 from bench.report.table.condition_phrases import describe_conditions, summarise_conditions
-from bench.report.table.outcomes import Ending
+from bench.report.table.outcomes import Ending, Symptom
 from bench.trial.format_names_and_units import (
     capitalize,
     format_ms,
@@ -22,6 +23,11 @@ from bench.trial.format_names_and_units import (
     name_some,
 )
 
+SYMPTOMS = {  # that a trial may have although it ends with one leader
+    Symptom.SPLIT_BRAIN: "split brain",
+    Symptom.STALE_LEADER: "a stale leader",
+    Symptom.LIVELOCK: "a livelock, in which no leader was stable",
+}
 MAX_LISTED = 3  # values of an axis; of more, a caption gives the range
 
 
@@ -148,12 +154,9 @@ def describe_failures(table: AxisTable) -> Iterator[str]:
     """Yield for each kind of failure which algorithms had it, how often and where."""
     if failed := _list_failures(table, lambda ending: ending.trials - ending.elected):
         yield f"Trials that failed to end with one leader: {failed}."
-    if split := _list_failures(table, lambda ending: ending.split_brains):
-        yield f"Trials with split brain: {split}."
-    if stale := _list_failures(table, lambda ending: ending.stale - ending.split_brains):
-        yield f"Trials with a stale leader: {stale}."
-    if unstable := _list_failures(table, lambda ending: ending.livelocks):
-        yield f"Trials with a livelock, in which no leader was stable: {unstable}."
+    for symptom, words in SYMPTOMS.items():
+        if found := _list_failures(table, methodcaller("count_trials", symptom)):
+            yield f"Trials with {words}: {found}."
     if untested := _list_failures(table, lambda ending: 0 if ending.is_tested else ending.trials):
         yield f"Trials that did not test for split brain: {untested}."
     points = [point for panel in table.panels for point in panel.points]

@@ -8,7 +8,6 @@ import numpy as np
 import pandas as pd
 
 from bench.report.data.aggregates import sends_periodically
-from bench.report.data.classification import Outcome, mark_outcome, mark_served
 from bench.report.data.detection import count_suspicions, has_pulse, read_detector
 from bench.report.data.grouping import (
     CELL_COLUMNS,
@@ -30,7 +29,7 @@ from bench.report.data.measures import (
 )
 from bench.report.data.results import Results, once
 from bench.report.data.statistic import MEAN, MEDIAN, Sample, Statistic
-from bench.report.table.outcomes import NO_VALID_TRIAL, Ending, list_endings
+from bench.report.table.outcomes import Ending, Symptom, list_endings
 from bench.trial.failure_detector import (
     DIRECT,
     PROBE_ALL,
@@ -110,7 +109,6 @@ class Cell(NamedTuple):
     # What the measure leaves out: the suspicions, or the median wait (s) for the timeout
     # that starts the election
     omitted: float = 0.0
-    is_wrong: bool = False  # whether a trial failed, other than by waiting for a majority
 
     def format_value(self, value: float) -> str:
         """Format a value of its measure, without the unit."""
@@ -175,21 +173,14 @@ class Cell(NamedTuple):
     @property
     def failures(self) -> str:
         """Say how many of its trials failed, as in `no leader in 3 of 5`."""
-        ending = self.ending
-        is_the_cause = self.is_leaderless or 2 * ending.leaderless >= ending.trials
-        if not (ending.leaderless and is_the_cause):  # as when a guard stops a serving leader
-            return f"unfinished in {ending.trials - ending.elected:,} of {ending.trials:,}"
-        return f"no leader in {ending.leaderless:,} of {ending.trials:,}"
+        is_the_cause = self.is_leaderless and Symptom.NO_LEADER in self.ending.symptoms
+        return self.ending.describe(Symptom.NO_LEADER) if is_the_cause else self.ending.failures
 
     @property
     def failed_share(self) -> str:
         """Say how many trials failed although it has a value, or return an empty string."""
-        ending = self.ending
-        count = ending.trials - ending.elected
-        if not (count and self.has_value):
-            return ""
-        words = "no leader" if count == ending.leaderless else "failed"
-        return f"{words} in {count:,} of {ending.trials:,}"
+        has_failures = self.ending.elected < self.ending.trials
+        return self.ending.failures if has_failures and self.has_value else ""
 
     @property
     def quantity(self) -> str:
@@ -202,9 +193,12 @@ class Cell(NamedTuple):
     def remarks(self) -> list[str]:
         """Say whether it lacks trials, and how they ended if that is worth adding to its text."""
         details = [] if self.ending.is_uneventful else self.ending.details
+        if self.measure is DOWNTIME and Symptom.OUTAGE in self.ending.notable:
+            details.insert(0, self.ending.describe(Symptom.OUTAGE))
         if self.lacks_trials:
             return [self.shortfall, *details]
-        return details[1:] if self.is_leaderless else details
+        # Its text has these trials already
+        return [it for it in details if not (self.is_leaderless and self.text.startswith(it))]
 
     @property
     def interval(self) -> str:
@@ -233,7 +227,6 @@ class Behaviour(NamedTuple):
     caveats: set[Caveat]  # that hold for most of its finished trials
     extras: dict[Measure, float]  # as in `Cell`
     mean_suspicions: float
-    is_wrong: bool  # as in `Cell`
 
     def make_cell(self, measure: Measure, statistic: Statistic, row: Sequence[Any]) -> Cell:
         """Make the cell of a row of the table, which is empty if no trial has the measure."""
@@ -250,7 +243,6 @@ class Behaviour(NamedTuple):
         has_extra = statistic == MEDIAN and measure.explanation
         extra = self.extras.get(measure, 0.0) if has_extra else 0.0
         return cell._replace(
-            is_wrong=self.is_wrong,
             detection=self.detection,
             caveat=caveat,
             extra=extra,
@@ -293,8 +285,7 @@ def _list_behaviours(results: Results) -> dict[CellKey, Behaviour]:
         marks.groupby(cells, sort=False).mean() > 0.5,
         by_cell.median().fillna(0.0),
     )
-    endings = list_endings(results, CELL_COLUMNS)
-    wrong = set(trials.loc[_mark_wrong(trials), CELL_COLUMNS].itertuples(index=False, name=None))
+    endings = list_endings(results)
 
     found = {}
     records = zip(results.cell_rows, *map(read_records, frames), means, strict=True)
@@ -306,21 +297,9 @@ def _list_behaviours(results: Results) -> dict[CellKey, Behaviour]:
             owner = "" if timing else results.variant(key.algorithm).algorithm
             detection = Detection._make([*(own[name] for name in TIMINGS), timing, owner])
         caveats = {caveat for caveat, holds in usual.items() if holds}
-        ending = endings.get(key, NO_VALID_TRIAL)
-        found[key] = Behaviour(ending, detection, caveats, extras, mean[MESSAGES], key in wrong)
+        ending = endings.get(key, Ending())
+        found[key] = Behaviour(ending, detection, caveats, extras, mean[MESSAGES])
     return found
-
-
-def mark_waiting(trials: pd.DataFrame) -> "pd.Series[bool]":
-    """Mark the trials that ended without a leader because too few nodes were left for a quorum."""
-    return ~mark_served(trials) & trials["has_quorum"] & trials["no_quorum"].isin([True])
-
-
-def _mark_wrong(trials: pd.DataFrame) -> "pd.Series[bool]":
-    """Mark the valid trials that failed, unless they only waited for a majority."""
-    has_failed = mark_outcome(trials, *(it for it in Outcome if it.is_failure))
-    is_excused = mark_outcome(trials, Outcome.NO_LEADER) & mark_waiting(trials)
-    return has_failed & ~is_excused & ~trials["invalid"]
 
 
 def _mark_caveats(trials: pd.DataFrame, periodic: set[str]) -> pd.DataFrame:

@@ -40,5 +40,5 @@ def _format_cell(cell: Cell) -> Entry:
 
 def _format_ending(cell: Cell) -> Entry:
     first, *others = cell.ending.details
-    tone = Tone.FAILURE if cell.is_wrong else Tone.PLAIN
+    tone = Tone.FAILURE if cell.ending.is_wrong else Tone.PLAIN
     return Entry(first, tone, "\n".join(others))

@@ -8,7 +8,7 @@ from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
 from bench.report.table.cells import Cell
 from bench.report.table.grids import Entry, Grid, GridColumn, Tone
-from bench.report.table.outcomes import MEANINGS, Outcome
+from bench.report.table.outcomes import MEANINGS, Ending, Outcome
 from bench.report.table.sections import Column, Section, list_sections
 from bench.trial.format_names_and_units import format_trial_counts, name_some
 
@@ -76,20 +76,23 @@ def list_values(section: Section, measure: Measure, baseline: Baseline) -> Entri
     entries = {}
     for name, cell in section.show(measure).items():
         before = _format_before(baseline.compare(section, name, cell))
-        tone = Tone.FAILURE if _shows_failures(cell) and cell.is_wrong else Tone.PLAIN
+        tone = Tone.FAILURE if _shows_failures(cell) and cell.ending.is_wrong else Tone.PLAIN
         below = "\n".join(filter(None, [_format_wait(cell), before]))
         entries[name] = Entry(_format_value(cell), tone, below, format_tooltip(cell))
     return entries
 
 
-def note_failures(entries: Entries, cells: Column) -> Entries:
-    """Say below each value how many of its trials failed, if some did."""
+def note_symptoms(entries: Entries, endings: Mapping[str, Ending]) -> Entries:
+    """Say below each value what went wrong in its trials, unless the entry says so already."""
     noted = dict(entries)
-    for name, cell in cells.items():
-        if cell.failed_share:
-            below = f"{cell.failed_share}\n{entries[name].second}".strip()
-            tone = Tone.FAILURE if cell.is_wrong else Tone.PLAIN
-            noted[name] = entries[name]._replace(tone=tone, second=below)
+    for name, ending in endings.items():
+        entry = entries[name]
+        lines = [line for line in map(ending.describe, ending.notable) if line not in entry.lines]
+        if lines:
+            tone = Tone.FAILURE if ending.is_wrong else entry.tone
+            noted[name] = entry._replace(
+                tone=tone, second="\n".join([*lines, entry.second]).strip()
+            )
     return noted
 
 

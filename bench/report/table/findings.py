@@ -12,7 +12,7 @@ from bench._support.plural import pluralize
 from bench.report.data.measures import MESSAGES
 from bench.report.data.results import Results
 from bench.report.table.idle import measure_traffic
-from bench.report.table.outcomes import TO_THE_END
+from bench.report.table.outcomes import TO_THE_END, Symptom
 from bench.report.table.overview import make_overview
 from bench.report.table.pattern_cells import NOT_TIMED, Mark, PatternCell, Property, measure_cost
 from bench.report.table.patterns import Pattern, PatternChart, make_pattern_chart
@@ -205,13 +205,17 @@ def _describe_downtime(chart: PatternChart) -> Iterator[str]:
 
     pattern = min(faulty, key=order)
     cells = {name: pattern.get(Property.FAULT_TOLERANCE, name) for name in chart.labels}
-    timed = {name: it for name, it in cells.items() if it.length is not None}
+    # A median of 0 would deny those outages
+    timed = {name: it for name, it in cells.items() if it.length is not None and not it.outages}
     clauses = []
     if timed:
         clauses.append(f"{_format_ends(chart.labels, timed, ' ms')} of {chart.time.name.lower()}")
     # Who is quickest depends on the size, and a title names only a size other than the table's
     if timed and chart.has_other_sizes and pattern.section.n == chart.n:
         clauses[0] += f" among {chart.n:,} nodes"
+    for name, ending in pattern.section.endings.items():
+        if Symptom.OUTAGE in ending.notable:
+            clauses.append(f"{chart.labels[name]} had an {ending.describe(Symptom.OUTAGE)}")
     clauses += _describe_marks(chart, pattern, Property.FAULT_TOLERANCE)
     if untested := [name for name, cell in cells.items() if not cell.is_tested]:
         clauses.append(_describe_untested(chart, untested))
@@ -221,7 +225,7 @@ def _describe_downtime(chart: PatternChart) -> Iterator[str]:
 def _has_downtime(pattern: Pattern) -> bool:
     """Return whether a pattern cost some algorithm its leader, as a follower's crash does not."""
     cells = pattern.cells[Property.FAULT_TOLERANCE].values()
-    return any(cell.length or cell.mark for cell in cells)
+    return any(cell.length or cell.mark or cell.outages for cell in cells)
 
 
 def _format_ends(

@@ -146,12 +146,12 @@ def _format_point(point: Point, has_interval: bool, has_outcomes: bool, has_theo
         notes.append(f"theorem {cell.format_value(point.theorem)}")
     tone = Tone.BEST if cell.is_best else Tone.PLAIN
     text = cell.format(has_interval)
-    return Entry(text, Tone.FAILURE if cell.is_wrong else tone, "\n".join(notes))
+    return Entry(text, Tone.FAILURE if cell.ending.is_wrong else tone, "\n".join(notes))
 
 
 def _format_fraction(cell: Cell, has_interval: bool) -> Entry:
     """Format a percentage of outcomes, which needs no note on them."""
     if not cell.ending.is_tested:
         return Entry(Outcome.NOT_TESTED.value)
-    is_wrong = cell.is_wrong if cell.measure is SUCCEEDED else cell.value != 0
+    is_wrong = cell.ending.is_wrong if cell.measure is SUCCEEDED else cell.value != 0
     return Entry(cell.format(has_interval), Tone.FAILURE if is_wrong else Tone.PLAIN)

@@ -6,7 +6,7 @@ from bench.report.data.measures import IDLE_MESSAGES
 from bench.report.data.results import Results
 from bench.report.data.statistic import MEDIAN
 from bench.report.table.cells import Cell, list_cells
-from bench.report.table.entries import NO_VALUE, Entries, format_tooltip, note_failures
+from bench.report.table.entries import NO_VALUE, Entries, format_tooltip, note_symptoms
 from bench.report.table.grids import Entry
 from bench.report.table.pattern_cells import is_fault
 from bench.report.table.sections import Column, Section, list_sections
@@ -32,7 +32,9 @@ def measure_traffic(results: Results, section: Section) -> Column:
 def list_traffic(results: Results, section: Section) -> Entries:
     """Return the messages per second of each algorithm, or why there are none."""
     cells = measure_traffic(results, section)
-    return note_failures({name: _format_rate(cell) for name, cell in cells.items()}, cells)
+    return note_symptoms(
+        {name: _format_rate(cell) for name, cell in cells.items()}, section.endings
+    )
 
 
 def _format_rate(cell: Cell) -> Entry:

@@ -3,8 +3,8 @@
 from bench.report.data.results import Results
 from bench.report.table.entries import Entries
 from bench.report.table.grids import Entry, Tone
-from bench.report.table.outcomes import Outcome
-from bench.report.table.pattern_cells import PatternCell, Property, measure_section
+from bench.report.table.outcomes import Ending, Outcome
+from bench.report.table.pattern_cells import SYMPTOMS, PatternCell, Property, measure_section
 from bench.report.table.sections import Section, list_sections
 
 
@@ -27,12 +27,14 @@ def split_heading(section: Section) -> tuple[str, str]:
 
 def list_outcomes(results: Results, section: Section) -> Entries:
     """Return the outcome of each algorithm, with the longest time that it had two leaders."""
-    cells = measure_section(results, section, section.time)
-    overlaps = cells[Property.UNIQUENESS].items()
-    return {name: _format_outcome(it, cells[Property.TERMINATION][name]) for name, it in overlaps}
+    cells = measure_section(section, section.time)
+    return {
+        name: _format_outcome(cells[Property.UNIQUENESS][name], ending)
+        for name, ending in section.endings.items()
+    }
 
 
-def _format_outcome(overlap: PatternCell, unfinished: PatternCell) -> Entry:
+def _format_outcome(overlap: PatternCell, ending: Ending) -> Entry:
     lines = []
     if overlap.mark:
         outcome = Outcome.SPLIT_BRAIN if overlap.is_failure else Outcome.STALE_LEADER
@@ -40,10 +42,9 @@ def _format_outcome(overlap: PatternCell, unfinished: PatternCell) -> Entry:
         lines.append(f"{outcome.value}, {overlap.text}{unit}")
         if overlap.marked < overlap.trials:
             lines.append(f"in {overlap.marked:,} of {overlap.trials:,}")
-    if unfinished.mark:
-        lines.append(f"unfinished in {unfinished.text}")
+    lines += [ending.describe(it) for it in ending.symptoms if it in SYMPTOMS[Property.TERMINATION]]
     if not lines:
         return Entry(Outcome.ONE_LEADER.value if overlap.is_tested else overlap.text)
     first, *others = lines
-    tone = Tone.FAILURE if overlap.is_failure or unfinished.is_failure else Tone.PLAIN
+    tone = Tone.FAILURE if ending.is_wrong else Tone.PLAIN
     return Entry(first, tone, "\n".join(others))

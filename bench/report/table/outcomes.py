@@ -1,16 +1,28 @@
-"""Sum up how the trials of a cell ended."""
+"""List what went wrong in each cell. Every table and sentence on failures reads this list."""
 
 import math
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
+import numpy as np
 import pandas as pd
 
+from bench.report.data.classification import (
+    OUTCOMES,
+    TWO_LEADERS,
+    UNELECTED,
+    mark_outcome,
+    mark_served,
+    mark_symptoms,
+    mark_unfinished,
+    mark_unreached,
+)
 from bench.report.data.classification import WORST_FIRST as WORST_FIRST
 from bench.report.data.classification import Outcome as Outcome
-from bench.report.data.classification import mark_aborted, mark_outcome, mark_served
-from bench.report.data.results import Results
-from bench.trial.execution_record import TrialVerdict
+from bench.report.data.classification import Symptom as Symptom
+from bench.report.data.grouping import CellKey, Values, group_trials
+from bench.report.data.results import Results, once
+from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.format_names_and_units import format_ms, format_time, format_whole_ms, link_delay
 
 # From this link delay on, a fraction of a millisecond is only the jitter of the machine
@@ -18,10 +30,14 @@ SLOW_LINK_S = 0.01
 TO_THE_END = "to the end"  # in place of a length that only the end of the trial has limited
 MEANINGS = {
     Outcome.SPLIT_BRAIN: "two leaders that can both act, however briefly",
+    Outcome.FAILED_FIRST_ELECTION: "the nodes never agreed on a first leader, so the fault was "
+    "not injected",
     Outcome.NO_LEADER: "the trial ended without a stable leader that a majority follows",
     Outcome.DISAGREEMENT: "a leader was elected, but the trial ended before all settled on it",
-    Outcome.ABORTED: "a leader was elected, but an error or the limit on messages and timers "
-    "stopped the trial",
+    Outcome.ENDLESS_MESSAGES: "all nodes follow one leader, but a message that is not Periodic "
+    "never stops",
+    Outcome.ABORTED: "a leader was elected, but an error, the horizon or the limit on messages "
+    "and timers stopped the trial",
     Outcome.STALE_LEADER: "an old leader beside a new one; the algorithm declares that it cannot "
     "commit without a majority",
     Outcome.NOT_TESTED: "the fault was not injected or ended too soon, or the clocks cannot tell",
@@ -29,52 +45,87 @@ MEANINGS = {
 }
 
 
+class Cases(NamedTuple):
+    """The trials of a cell that have one symptom."""
+
+    numbers: Values = np.empty(0, dtype=int)  # as `trace` takes them
+    # How long an outage or two leaders lasted in these trials
+    median_s: float = math.nan
+    longest_s: float = math.nan
+    lasting: int = 0  # trials that still had two leaders when they ended
+
+
 class Ending(NamedTuple):
     """How the trials of a cell ended. A single trial with a worse outcome decides."""
 
-    outcome: Outcome
-    affected: int  # trials with that outcome
-    trials: int  # that are valid
-    elected: int  # that ended with one leader, whatever happened before
-    overlap_s: float  # the median time with two leaders, of the trials that had them
+    outcome: Outcome = Outcome.NOT_TESTED
+    affected: int = 0  # trials with that outcome
+    trials: int = 0  # that are valid
+    elected: int = 0  # that ended with one leader, whatever happened before
+    overlap_s: float = math.nan  # the median time with two leaders, of the trials that had them
     longest_overlap_s: float = math.nan
-    # Trials with each failure, also if another one decides their outcome
-    leaderless: int = 0
-    livelocks: int = 0
-    disagreements: int = 0
-    stale: int = 0  # trials with two leaders, including those with split brain
+    symptoms: Mapping[Symptom, Cases] = {}  # those that occurred, worst first
+    # From here to `waiting`, numbers of trials
+    reached: int = 0  # the fault began
+    timed: int = 0  # and it lasted long enough for two leaders, which the clocks would have shown
+    spared: int = 0  # there was no downtime at all
+    uncounted: int = 0  # older rows, whose two leaders may have lasted
+    unfinished: int = 0  # the next three are some of these
+    stopped: int = 0  # by the horizon
+    guarded: int = 0
+    waiting: int = 0  # too few nodes were left for a quorum
+    is_wrong: bool = False  # whether a trial failed, other than by waiting for a majority
     lacks_majority: bool = False  # whether half of the nodes or more were down in some trial
-    lasting: int = 0  # trials that still had two leaders when they ended
     has_slow_links: bool = False
-    awaits_quorum: bool = False  # whether every trial left too few nodes for its quorum
-    aborted: int = 0  # trials, like `disagreements`
+
+    def count_trials(self, *symptoms: Symptom) -> int:
+        """Count the trials with some symptoms that exclude each other."""
+        return sum(len(self.symptoms.get(it, Cases()).numbers) for it in symptoms)
+
+    def format_share(self, count: int) -> str:
+        return f"{count:,} of {self.trials:,}"
+
+    def describe(self, symptom: Symptom) -> str:
+        """Say how often a symptom occurred, and of an outage also for how long."""
+        text = f"{symptom.value} in {self.format_share(self.count_trials(symptom))}"
+        return f"{text}, {self.outage_length}" if symptom is Symptom.OUTAGE else text
+
+    @property
+    def outage_length(self) -> str:
+        """Return the median downtime of the trials that had an outage."""
+        seconds = self.symptoms[Symptom.OUTAGE].median_s
+        if math.isinf(seconds):
+            return TO_THE_END
+        return f"median {format_length(seconds, self.has_slow_links)}"
+
+    @property
+    def notable(self) -> list[Symptom]:
+        """List its symptoms, but an outage only if some trials had none to distort the median."""
+        return [it for it in self.symptoms if it is not Symptom.OUTAGE or self.spared]
+
+    @property
+    def failures(self) -> str:
+        """Say how many trials did not end with one leader, and why if one symptom is the cause."""
+        count = self.trials - self.elected
+        causes = (it.value for it in UNELECTED if self.count_trials(it) == count)
+        return f"{next(causes, 'unfinished')} in {self.format_share(count)}"
 
     def format_ms(self, seconds: float) -> str:
         """Format a time of its trials in ms, with the digits that mean something on their links."""
         return format_whole_ms(seconds) if self.has_slow_links else format_ms(seconds)
 
     @property
-    def counts(self) -> dict[str, int]:
-        """Return in how many trials each outcome occurred; a good one only if no other did."""
-        counts = {
-            Outcome.NO_LEADER.value: self.leaderless,
-            "livelock": self.livelocks,
-            Outcome.DISAGREEMENT.value: self.disagreements,
-            Outcome.ABORTED.value: self.aborted,
-        }
-        if self.outcome is Outcome.SPLIT_BRAIN:
-            counts[self.outcome.value] = self.affected
-        else:
-            counts[Outcome.STALE_LEADER.value] = self.stale
-        seen = {word: count for word, count in counts.items() if count}
-        return seen or {self.outcome.value: self.affected}
-
-    @property
     def phrases(self) -> list[str]:
-        """Return each outcome, and in how many trials it occurred unless it did in all."""
+        """Return each outcome, and in how many trials it occurred unless it did in all.
+
+        Two leaders come last. A good outcome is there only if no other is.
+        """
+        others = [it for it in OUTCOMES if it not in TWO_LEADERS]
+        seen = [it for it in (*others, *TWO_LEADERS) if it in self.symptoms]
+        counts = {it.value: self.count_trials(it) for it in seen}
         return [
-            word if count == self.trials else f"{word} in {count:,} of {self.trials:,}"
-            for word, count in self.counts.items()
+            word if count == self.trials else f"{word} in {self.format_share(count)}"
+            for word, count in (counts or {self.outcome.value: self.affected}).items()
         ]
 
     @property
@@ -86,14 +137,20 @@ class Ending(NamedTuple):
         """Return the `phrases`, of which the last says for how long two nodes led, if they did."""
         *others, last = self.phrases
         if self.lasting:
-            some = f", in {self.lasting:,}" if self.lasting < self.stale else ""
+            some = (
+                f", in {self.lasting:,}" if self.lasting < self.count_trials(*TWO_LEADERS) else ""
+            )
             return [*others, f"{last}{some} {TO_THE_END}"]
         return [*others, f"{last} for {self.duration}" if self.duration else last]
 
     @property
-    def split_brains(self) -> int:
-        """Count the trials with split brain. It is the worst outcome, so no other hides it."""
-        return self.affected if self.outcome is Outcome.SPLIT_BRAIN else 0
+    def lasting(self) -> int:
+        """Count the trials that still had two leaders when they ended."""
+        return sum(self.symptoms.get(it, Cases()).lasting for it in TWO_LEADERS)
+
+    @property
+    def has_two_leaders(self) -> bool:
+        return self.count_trials(*TWO_LEADERS) > 0
 
     @property
     def frequency(self) -> str:
@@ -103,7 +160,7 @@ class Ending(NamedTuple):
     @property
     def share(self) -> str:
         """Return `2 of 5`, or an empty string if all trials had the outcome."""
-        return "" if self.affected == self.trials else f"{self.affected:,} of {self.trials:,}"
+        return "" if self.affected == self.trials else self.format_share(self.affected)
 
     @property
     def is_uneventful(self) -> bool:
@@ -121,18 +178,9 @@ class Ending(NamedTuple):
         return format_length(self.overlap_s, self.has_slow_links) if self.overlap_s > 0 else ""
 
 
-NO_VALID_TRIAL = Ending(Outcome.NOT_TESTED, 0, 0, 0, math.nan)
-
-
-def list_failed(endings: Collection[Ending]) -> list[str]:
-    """Say how many trials of some cells did not end with a stable leader, by their outcome."""
-    counts = {
-        "ended without a leader": sum(it.leaderless for it in endings),
-        "in a livelock": sum(it.livelocks for it in endings),
-        "ended in disagreement": sum(it.disagreements for it in endings),
-        "aborted": sum(it.aborted for it in endings),
-    }
-    return [f"{count:,} {words}" for words, count in counts.items() if count]
+def count_symptom(endings: Collection[Ending], symptom: Symptom) -> int:
+    """Count the trials of some cells that have a symptom."""
+    return sum(ending.count_trials(symptom) for ending in endings)
 
 
 def format_length(seconds: float, has_slow_links: bool) -> str:
@@ -148,19 +196,13 @@ def format_length(seconds: float, has_slow_links: bool) -> str:
 def mark_lasting(trials: pd.DataFrame) -> "pd.Series[bool]":
     """Mark the trials that ended with several leaders. Only the trial's end limits that time."""
     # Of older rows, that is known only if each part of a graph kept its own leader
-    return (trials["leaders"] > 1) | (mark_uncounted(trials) & trials["disconnected"].isin([True]))
+    return (trials["leaders"] > 1) | (_mark_uncounted(trials) & trials["disconnected"].isin([True]))
 
 
-def mark_uncounted(trials: pd.DataFrame) -> "pd.Series[bool]":
+def _mark_uncounted(trials: pd.DataFrame) -> "pd.Series[bool]":
     """Mark the older rows that may have ended with several leaders, but did not count them."""
     is_divided = (trials["verdict"] == TrialVerdict.SPLIT) & (trials["overlap_anywhere"] > 0)
     return is_divided & trials["leaders"].isna()
-
-
-def mark_two_leaders(trials: pd.DataFrame) -> "pd.Series[bool]":
-    """Mark the trials with split brain or a stale leader, whatever else went wrong in them."""
-    overlaps = (trials["overlap_anywhere"] > 0) | mark_lasting(trials)
-    return overlaps | mark_outcome(trials, Outcome.SPLIT_BRAIN)
 
 
 def mark_slow_links(trials: pd.DataFrame) -> "pd.Series[bool]":
@@ -169,55 +211,86 @@ def mark_slow_links(trials: pd.DataFrame) -> "pd.Series[bool]":
     return delays.isin([it for it in delays.unique() if link_delay(f"delay:{it}") >= SLOW_LINK_S])
 
 
-def list_endings(results: Results, keys: list[str]) -> dict[object, Ending]:
-    """Return the ending of each cell that has valid trials, by the values of `keys`."""
+@once
+def list_endings(results: Results) -> dict[CellKey, Ending]:
+    """Return the ending of each cell that has valid trials."""
     valid = results.valid
-    cells = [valid[key] for key in keys]
-    places = valid["outcome"].cat.codes  # in `WORST_FIRST`
-    worst = places.groupby(cells, sort=False).transform("min")
-    is_split = mark_outcome(valid, Outcome.SPLIT_BRAIN)
-    is_served = mark_served(valid)
-    is_unstable = valid["livelock"].isin([True])
-    is_unsettled = is_served & ~valid["elected"] & ~is_unstable
-    # A real system has one outcome a cell, and one that ends with two leaders has no disagreement
-    is_timed = (places == worst).where(valid["real"], mark_two_leaders(valid))
-    # A cell that never had two leaders had them for 0 ms, if that was measured
-    is_timed |= ~is_timed.groupby(cells, sort=False).transform("any")
-    marks = {
-        "outcome": worst,
-        "affected": places == worst,
-        "elected": valid["elected"],
-        "overlap": valid["overlap_anywhere"].where(is_timed),
-        "leaderless": ~is_served & ~(valid["real"] & is_split),
-        "livelocks": is_unstable,
-        "disagreements": is_unsettled & ~mark_aborted(valid),
-        "aborted": is_unsettled & mark_aborted(valid),
-        "stale": is_timed & mark_two_leaders(valid),
-        "no_majority": valid["no_majority"],
-        "lasting": mark_lasting(valid) & ~valid["real"],
-        "slow_links": mark_slow_links(valid),
-        "awaits_quorum": ~is_served & valid["has_quorum"] & valid["no_quorum"].isin([True]),
-    }
-    found = (
-        pd.DataFrame(marks)
-        .groupby(cells, sort=False)
-        .agg(
-            outcome=("outcome", "first"),
-            affected=("affected", "sum"),
-            trials=("outcome", "size"),
-            elected=("elected", "sum"),
-            overlap=("overlap", "median"),
-            longest=("overlap", "max"),
-            leaderless=("leaderless", "sum"),
-            livelocks=("livelocks", "sum"),
-            disagreements=("disagreements", "sum"),
-            stale=("stale", "sum"),
-            lacks_majority=("no_majority", "any"),
-            lasting=("lasting", "sum"),
-            has_slow_links=("slow_links", "all"),
-            awaits_quorum=("awaits_quorum", "all"),
-            aborted=("aborted", "sum"),
+    counted = {name: marks.to_numpy(bool) for name, marks in _mark_counted(valid).items()}
+    names = ("trial", "real", "no_majority", "overlap_anywhere", "downtime_s")
+    columns = {name: valid[name].to_numpy() for name in names}
+    places = valid["outcome"].cat.codes.to_numpy()  # in `WORST_FIRST`
+    is_lasting = (mark_lasting(valid) & ~valid["real"]).to_numpy()
+    is_wrong = _mark_wrong(valid).to_numpy()
+    has_slow_links = mark_slow_links(valid).to_numpy()
+    has_two = mark_symptoms(valid, *TWO_LEADERS).to_numpy()
+    has_symptom = {it: mark_symptoms(valid, it).to_numpy() for it in Symptom}
+
+    def collect(symptom: Symptom, rows: Values) -> Cases:
+        numbers = np.sort(columns["trial"][rows])
+        if symptom in TWO_LEADERS:
+            lengths = _measure_lengths(columns["overlap_anywhere"][rows])
+            return Cases(numbers, *lengths, int(is_lasting[rows].sum()))
+        if symptom is Symptom.OUTAGE:
+            return Cases(numbers, *_measure_lengths(columns["downtime_s"][rows]))
+        return Cases(numbers)
+
+    endings = {}
+    for key, rows in group_trials(valid).items():
+        worst = places[rows].min()
+        affected = rows[places[rows] == worst]
+        marked = {it: rows[marks[rows]] for it, marks in has_symptom.items()}
+        # A real system has one outcome a cell
+        timed = affected if columns["real"][rows[0]] else rows[has_two[rows]]
+        # A cell that never had two leaders had them for 0 ms, if that was measured
+        overlaps = columns["overlap_anywhere"][timed if len(timed) else rows]
+        median, longest = _measure_lengths(overlaps)
+        endings[CellKey(*key)] = Ending(
+            outcome=WORST_FIRST[worst],
+            affected=len(affected),
+            trials=len(rows),
+            overlap_s=median,
+            longest_overlap_s=longest,
+            symptoms={it: collect(it, own) for it, own in marked.items() if len(own)},
+            is_wrong=bool(is_wrong[rows].any()),
+            lacks_majority=bool(columns["no_majority"][rows].any()),
+            has_slow_links=bool(has_slow_links[rows].all()),
+            **{name: int(marks[rows].sum()) for name, marks in counted.items()},
         )
-    )
-    rows = found.itertuples(name=None)
-    return {key: Ending(WORST_FIRST[outcome], *counts) for key, outcome, *counts in rows}
+    return endings
+
+
+def _measure_lengths(seconds: Values) -> tuple[float, float]:
+    """Return the median and the longest of those times that are known, or else NaN."""
+    known = seconds[~np.isnan(seconds)]
+    return (float(np.median(known)), float(known.max())) if len(known) else (math.nan, math.nan)
+
+
+def _mark_counted(trials: pd.DataFrame) -> "dict[str, pd.Series[bool]]":
+    """Mark the trials that each count of an `Ending` counts."""
+    is_measured = trials["overlap_anywhere"].notna()
+    is_reached = ~mark_unreached(trials)
+    is_stopped = ~trials["elected"] & (trials["stop"] == StopReason.HORIZON)
+    is_cut_short = is_stopped & (trials["option_horizon"] != "auto")
+    is_too_short = mark_outcome(trials, Outcome.NOT_TESTED) | is_cut_short
+    return {
+        "elected": trials["elected"],
+        "reached": is_reached,
+        "timed": is_reached & is_measured & ~is_too_short,
+        "spared": trials["downtime_s"] == 0,
+        "uncounted": _mark_uncounted(trials),
+        "unfinished": mark_unfinished(trials),
+        "stopped": is_stopped,
+        "guarded": trials["guard"] != "",
+        "waiting": _mark_waiting(trials),
+    }
+
+
+def _mark_waiting(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials that ended without a leader because too few nodes were left for a quorum."""
+    return ~mark_served(trials) & trials["has_quorum"] & trials["no_quorum"].isin([True])
+
+
+def _mark_wrong(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials that failed, unless they only waited for a majority."""
+    has_failed = mark_outcome(trials, *(it for it in Outcome if it.is_failure))
+    return mark_symptoms(trials, Symptom.SPLIT_BRAIN) | (has_failed & ~_mark_waiting(trials))

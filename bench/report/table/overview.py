@@ -24,7 +24,7 @@ from bench.report.table.entries import (
     list_suspicions,
     list_values,
     list_with_older,
-    note_failures,
+    note_symptoms,
 )
 from bench.report.table.grids import Grid
 from bench.report.table.ideas import (
@@ -190,11 +190,12 @@ def _score(section: Section, measures: Sequence[Measure], baseline: Baseline) ->
     """Return the values of a first election or a leader crash."""
     is_first = section.conditions.is_first
     time = LATENCY if is_first else section.time
+    annotated = time if time in measures else next(iter(measures), None)
     columns = dict[str, Entries]()
     for measure in measures:
         entries = list_values(section, measure, baseline)
-        if measure is time:
-            entries = note_failures(entries, section.columns[time])
+        if measure is annotated:
+            entries = note_symptoms(entries, section.endings)
         if measure is MESSAGES and (suspicions := list_suspicions(section.show(MESSAGES))):
             columns |= {"election messages": entries, "suspicions": suspicions}
         elif measure is LATENCY:

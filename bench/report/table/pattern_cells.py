@@ -2,30 +2,19 @@
 
 A cell is a length or a count, and has a mark if something failed. No threshold decides that.
 
-To add a kind of failure to the opening lines, add a `Mark` and its rule here, and its words for the
-terminal to `REMARKS` in `pattern_grids.py`.
+Both come from the cell's `Ending`. To name a symptom in the opening lines, give it a `Mark`.
 """
 
+import math
 from enum import Enum
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-import pandas as pd
-
-from bench.report.data.classification import Outcome, mark_outcome, mark_served, mark_unreached
-from bench.report.data.grouping import CELL_COLUMNS, CellKey, read_cells
+from bench.report.data.classification import TWO_LEADERS, UNELECTED, UNSTABLE
 from bench.report.data.measures import MESSAGES, Caveat, Measure
-from bench.report.data.results import Results, once
-from bench.report.table.cells import Cell, mark_waiting
-from bench.report.table.outcomes import (
-    TO_THE_END,
-    Ending,
-    mark_lasting,
-    mark_two_leaders,
-    mark_uncounted,
-)
+from bench.report.table.cells import Cell
+from bench.report.table.outcomes import TO_THE_END, Ending, Symptom
 from bench.report.table.sections import Section
-from bench.trial.cut_outcome import REPEATED_ELECTIONS, CutOutcome
-from bench.trial.execution_record import StopReason
+from bench.trial.cut_outcome import REPEATED_ELECTIONS
 from bench.trial.faults.spec import FaultSpec
 from bench.trial.format_names_and_units import NOT_TESTED
 
@@ -42,6 +31,15 @@ class Property(Enum):
     COST = "Cost"
 
 
+# The symptoms that each row shows
+SYMPTOMS = {
+    Property.FAULT_TOLERANCE: (Symptom.NO_LEADER, Symptom.SPURIOUS_ELECTION, Symptom.OUTAGE),
+    Property.UNIQUENESS: TWO_LEADERS,
+    Property.TERMINATION: (*UNELECTED, *UNSTABLE),
+    Property.COST: (),
+}
+
+
 class Mark(Enum):
     """What failed in a cell. The value follows the name of an algorithm in a sentence."""
 
@@ -49,6 +47,8 @@ class Mark(Enum):
     TWO_LEADERS = "had split brain"
     STALE_LEADER = "had a stale leader"
     NO_AGREEMENT = "ended without agreement"
+    FIRST_ELECTION = "failed in the first election, before the fault"
+    ENDLESS = "agreed on a leader, but never stopped sending"
     UNSTABLE = f"had {REPEATED_ELECTIONS}"
     HORIZON = "did not finish before the horizon"
     GUARD = "ran into the limit on messages and timers"
@@ -69,6 +69,7 @@ class PatternCell(NamedTuple):
     marked: int = 0  # trials that have the mark
     trials: int = 0
     is_tested: bool = True
+    outages: str = ""  # behind a median of 0, as in `80 in 3/20`
 
     @property
     def is_failure(self) -> bool:
@@ -91,75 +92,18 @@ NO_MEAN = PatternCell("no mean")
 NO_FAULT = PatternCell("no fault", is_tested=False)
 
 
-class Tally(NamedTuple):
-    """The valid trials of a cell, by what happened in them."""
-
-    reached: int = 0  # the fault began
-    timed: int = 0  # and it lasted long enough for two leaders, which the clocks would have shown
-    leaderless: int = 0  # at the end, after the fault
-    split: int = 0
-    split_lasting: int = 0
-    stale: int = 0
-    stale_lasting: int = 0
-    uncounted: int = 0  # older rows, whose two leaders may have lasted
-    unfinished: int = 0  # the next four are some of these
-    unstable: int = 0
-    stopped: int = 0
-    guarded: int = 0
-    without_quorum: int = 0
-    split_s: float = 0.0  # the total of the worst trial, like the next
-    stale_s: float = 0.0
-
-
-@once
-def list_tallies(results: Results) -> dict[CellKey, Tally]:
-    """Return the tally of each cell that has valid trials."""
-    trials = results.valid
-    overlap = trials["overlap_anywhere"]
-    is_reached = ~mark_unreached(trials)
-    is_too_short = mark_outcome(trials, Outcome.NOT_TESTED) & overlap.notna()
-    is_stopped = ~trials["elected"] & (trials["stop"] == StopReason.HORIZON)
-    is_cut_short = is_stopped & (trials["option_horizon"] != "auto")
-    is_split = mark_outcome(trials, Outcome.SPLIT_BRAIN)
-    is_stale = mark_two_leaders(trials) & ~is_split
-    is_leaderless = ~mark_served(trials)
-    is_unstable = trials["livelock"].isin([True])
-    is_unstable |= trials["cut_outcome"] == CutOutcome.KEEPS_CHANGING
-    marks = {
-        "reached": is_reached,
-        "timed": is_reached & ~is_too_short & ~is_cut_short & overlap.notna(),
-        "leaderless": is_reached & is_leaderless,
-        "split": is_split,
-        "split_lasting": is_split & mark_lasting(trials),
-        "stale": is_stale,
-        "stale_lasting": is_stale & mark_lasting(trials),
-        "uncounted": mark_uncounted(trials),
-        "unfinished": ~trials["elected"] | is_leaderless | is_unstable,
-        "unstable": is_unstable,
-        "stopped": is_stopped,
-        "guarded": trials["guard"] != "",
-        "without_quorum": mark_waiting(trials),
-    }
-    lengths = {"split_s": overlap.where(is_split), "stale_s": overlap.where(is_stale)}
-    cells: Any = [trials[key] for key in CELL_COLUMNS]
-    counts = pd.DataFrame(marks).groupby(cells).sum()
-    longest = pd.DataFrame(lengths).groupby(cells).max().fillna(0.0)
-    return {key: Tally(**row) for key, row in read_cells(counts.join(longest)).items()}
-
-
-def measure_section(results: Results, section: Section, time: Measure) -> Cells:
+def measure_section(section: Section, time: Measure) -> Cells:
     """Return the cells of each algorithm of a section."""
     cells: Cells = {row: {} for row in Property}
     for key in section.keys:
         name = key.algorithm
-        tally = list_tallies(results.whole).get(key, Tally())
         messages = section.show(MESSAGES)[name]
         downtime = NO_FAULT
         if is_fault(section.conditions.spec):
-            downtime = measure_fault_tolerance(section.columns[time][name], tally)
+            downtime = measure_fault_tolerance(section.columns[time][name])
         cells[Property.FAULT_TOLERANCE][name] = downtime
-        cells[Property.UNIQUENESS][name] = measure_uniqueness(messages.ending, tally)
-        cells[Property.TERMINATION][name] = measure_termination(messages.ending, tally)
+        cells[Property.UNIQUENESS][name] = measure_uniqueness(messages.ending)
+        cells[Property.TERMINATION][name] = measure_termination(messages.ending)
         cells[Property.COST][name] = measure_cost(messages)
     return cells
 
@@ -170,55 +114,68 @@ def is_fault(fault: FaultSpec) -> bool:
     return bool(hits_nodes) or any(part.name != "delay" for part in fault.link_faults)
 
 
-def measure_fault_tolerance(time: Cell, tally: Tally) -> PatternCell:
+def measure_fault_tolerance(time: Cell) -> PatternCell:
     """Return the median downtime, with a mark if some trial ended without a leader."""
-    if not tally.reached:
+    ending = time.ending
+    if not ending.reached:
         return UNTESTED
     mark = None
-    if tally.leaderless:
-        mark = Mark.NO_QUORUM if tally.without_quorum == tally.leaderless else Mark.NO_LEADER
+    if leaderless := ending.count_trials(Symptom.NO_LEADER):
+        mark = Mark.NO_QUORUM if ending.waiting == leaderless else Mark.NO_LEADER
     if time.has_value:
-        return PatternCell(time.text, time.value, mark, tally.leaderless, time.ending.trials)
+        outages = _format_outages(ending) if time.value == 0 else ""
+        return PatternCell(time.text, time.value, mark, leaderless, ending.trials, outages=outages)
     if mark:
         text = NO_MAJORITY if mark is Mark.NO_QUORUM else "no leader"
-        return PatternCell(text, None, mark, tally.leaderless, time.ending.trials)
-    if tally.guarded:
-        return PatternCell("stopped", None, Mark.GUARD, tally.guarded, time.ending.trials)
+        return PatternCell(text, None, mark, leaderless, ending.trials)
+    if ending.guarded:
+        return PatternCell("stopped", None, Mark.GUARD, ending.guarded, ending.trials)
     return NOT_TIMED
 
 
-def measure_uniqueness(ending: Ending, tally: Tally) -> PatternCell:
+def _format_outages(ending: Ending) -> str:
+    """Return the median ms of a cell's outages and their share, or else an empty string."""
+    if Symptom.OUTAGE not in ending.symptoms:
+        return ""
+    cases = ending.symptoms[Symptom.OUTAGE]
+    length = TO_THE_END if math.isinf(cases.median_s) else ending.format_ms(cases.median_s)
+    return f"{length} in {len(cases.numbers):,}/{ending.trials:,}"
+
+
+def measure_uniqueness(ending: Ending) -> PatternCell:
     """Return the worst trial's time with two leaders: of split brain, or else of a stale one."""
+    symptom = next((it for it in ending.symptoms if it in TWO_LEADERS), None)
+    if symptom is None:
+        return NOT_SEEN if ending.timed else UNTESTED
+    cases = ending.symptoms[symptom]
+    mark = Mark.TWO_LEADERS if symptom is Symptom.SPLIT_BRAIN else Mark.STALE_LEADER
+    cell = PatternCell(SAME_TERM, None, mark, len(cases.numbers), ending.trials)
+    if cases.lasting:
+        return cell._replace(text=TO_THE_END)
+    if cases.longest_s > 0:
+        bound = "≥ " if ending.uncounted else ""
+        return cell._replace(text=bound + ending.format_ms(cases.longest_s), length=cases.longest_s)
+    return cell
 
-    def measure(mark: Mark, count: int, seconds: float, lasting: int) -> PatternCell:
-        if lasting or not seconds:
-            text = TO_THE_END if lasting else SAME_TERM
-            return PatternCell(text, None, mark, count, ending.trials)
-        bound = "≥ " if tally.uncounted else ""
-        return PatternCell(bound + ending.format_ms(seconds), seconds, mark, count, ending.trials)
 
-    if tally.split:
-        return measure(Mark.TWO_LEADERS, tally.split, tally.split_s, tally.split_lasting)
-    if tally.stale:
-        return measure(Mark.STALE_LEADER, tally.stale, tally.stale_s, tally.stale_lasting)
-    return NOT_SEEN if tally.timed else UNTESTED
-
-
-def measure_termination(ending: Ending, tally: Tally) -> PatternCell:
+def measure_termination(ending: Ending) -> PatternCell:
     """Count the trials without one stable leader that all live nodes follow."""
-    count = tally.unfinished
+    count = ending.unfinished
     if not count:
-        return NOT_SEEN if tally.reached else UNTESTED
+        return NOT_SEEN if ending.reached else UNTESTED
     # A cause is named only if it explains all of them
     causes = {
-        Mark.NO_QUORUM: tally.without_quorum,
-        Mark.UNSTABLE: tally.unstable,
-        Mark.GUARD: tally.guarded,
-        Mark.HORIZON: tally.stopped,
+        Mark.NO_QUORUM: ending.waiting,
+        Mark.UNSTABLE: ending.count_trials(*UNSTABLE),
+        Mark.GUARD: ending.guarded,
+        Mark.FIRST_ELECTION: ending.count_trials(Symptom.FAILED_FIRST_ELECTION),
+        Mark.ENDLESS: ending.count_trials(Symptom.ENDLESS_MESSAGES),
+        Mark.HORIZON: ending.stopped,
     }
     mark = next((cause for cause in causes if causes[cause] == count), Mark.NO_AGREEMENT)
-    text = f"{count:,} of {ending.trials:,}"
-    return PatternCell(text, count / ending.trials, mark, count, ending.trials)
+    return PatternCell(
+        ending.format_share(count), count / ending.trials, mark, count, ending.trials
+    )
 
 
 def measure_cost(messages: Cell) -> PatternCell:

@@ -13,22 +13,16 @@ from bench.report.table.pattern_cells import (
     NO_MAJORITY,
     NOT_RUN,
     Mark,
-    PatternCell,
     Property,
     is_fault,
     measure_section,
 )
 from bench.report.table.patterns import Pattern, make_pattern_chart
-from bench.trial.cut_outcome import REPEATED_ELECTIONS
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.spec import read_fault
 
 TIMES = (Property.FAULT_TOLERANCE, Property.UNIQUENESS)
-REMARKS = {  # below a value
-    Mark.NO_LEADER: "no leader in {}",
-    Mark.TWO_LEADERS: "split brain in {}",
-    Mark.STALE_LEADER: "stale leader in {}",
-    Mark.UNSTABLE: REPEATED_ELECTIONS,
+CAUSES = {  # below a value and its symptoms
     Mark.HORIZON: "reached the horizon",
     Mark.GUARD: "too many events",
     Mark.NO_QUORUM: Mark.NO_QUORUM.value,
@@ -78,7 +72,7 @@ def _find_older(overview: Overview, pattern: Pattern) -> Pattern | None:
     section = Baseline(before).sections.get(pattern.section.key)
     if before is None or section is None:
         return None
-    return pattern._replace(cells=measure_section(before, section, overview.sheet.time))
+    return pattern._replace(section=section, cells=measure_section(section, overview.sheet.time))
 
 
 def _make_entry(
@@ -89,29 +83,34 @@ def _make_entry(
         return Entry(
             cell.text, Tone.NOTE, "", explain_gap(book, name, pattern.section.conditions.name)
         )
-    entry = _format_cell(row, cell)
+    entry = _format_cell(pattern, row, name)
     if older and name in older.cells[row]:
-        old = _format_cell(row, older.get(row, name))
+        old = _format_cell(older, row, name)
         if old != entry:
-            was = ", ".join(filter(None, [old.text, old.second]))
+            was = ", ".join(filter(None, old.lines))
             return entry._replace(second=f"{entry.second}\nwas {was}".strip())
     return entry
 
 
-def _format_cell(row: Property, cell: PatternCell) -> Entry:
+def _format_cell(pattern: Pattern, row: Property, name: str) -> Entry:
+    cell = pattern.get(row, name)
     text = cell.text
     if row in TIMES and cell.length is not None:
         text += " ms"
-    if cell.mark is None:
-        return Entry(text, Tone.NOTE if cell.length is None else Tone.PLAIN)
-    count = f"{cell.marked:,} of {cell.trials:,}"
-    remark = REMARKS.get(cell.mark, "").format(count)
-    tone = Tone.FAILURE if cell.is_failure else Tone.PLAIN
+    tone = Tone.NOTE if cell.length is None and not cell.mark else Tone.PLAIN
+    if cell.is_failure:
+        tone = Tone.FAILURE
+    ending = pattern.section.endings[name]
     if text == NO_MAJORITY:
-        return Entry(text, tone, f"in {count}" if cell.marked < cell.trials else "")
-    if remark.startswith(text):
-        return Entry(remark, tone)
-    return Entry(text, tone, remark)
+        share = "" if cell.is_always_marked else f"in {ending.format_share(cell.marked)}"
+        return Entry(text, tone, share)
+    lines = [ending.describe(symptom) for symptom in pattern.list_symptoms(row, name)]
+    if cell.mark in CAUSES:
+        lines.append(CAUSES[cell.mark])
+    # A symptom may say all that the value does
+    if lines and (lines[0].startswith(text) or lines[0].endswith(f" in {text}")):
+        text = lines.pop(0)
+    return Entry(text, tone, "\n".join(lines))
 
 
 def explain_gap(results: Results, algorithm: str, fault: str) -> str:

@@ -12,10 +12,11 @@ from bench.report.data.conditions import Stage
 from bench.report.data.figure_subsets import select_simulated_loss
 from bench.report.data.measures import Measure
 from bench.report.data.results import Results, once
-from bench.report.table.outcomes import TO_THE_END
+from bench.report.table.outcomes import TO_THE_END, Ending, Symptom
 from bench.report.table.overview import Overview, make_overview
 from bench.report.table.pattern_cells import (
     NOT_RUN,
+    SYMPTOMS,
     Cells,
     PatternCell,
     Property,
@@ -45,6 +46,11 @@ class Pattern(NamedTuple):
 
     def get(self, row: Property, name: str) -> PatternCell:
         return self.cells[row].get(name, NOT_RUN)
+
+    def list_symptoms(self, row: Property, name: str) -> list[Symptom]:
+        """List the symptoms that belong to a cell."""
+        ending = self.section.endings.get(name, Ending())
+        return [symptom for symptom in ending.notable if symptom in SYMPTOMS[row]]
 
     def list_marks(self, rows: Iterable[Property] = Property) -> set[Hashable]:
         """Return who has a mark in which row. One by design must not stand in for any other."""
@@ -128,7 +134,7 @@ def _list_patterns(part: Results, overview: Overview, remark: str = "") -> Itera
             title = section.title
         if section.n != overview.sheet.n:
             title += f", {pluralize(section.n, 'node')}"
-        cells = measure_section(part, section._replace(keys=keys), overview.sheet.time)
+        cells = measure_section(section._replace(keys=keys), overview.sheet.time)
         yield Pattern(capitalize_title(title) + remark, section, cells)
 
 

@@ -1,7 +1,7 @@
 """Group the cells of equal conditions and size, and decide by one rule which of them are best.
 
 Read the cells of the page through `Section.show`, so that a number has the same value everywhere on
-it. `Cell.is_wrong` and `PatternCell.is_failure` decide which cells are red.
+it. `Ending.is_wrong` and `PatternCell.is_failure` decide which cells are red.
 """
 
 import math
@@ -144,7 +144,7 @@ def list_best(column: Column) -> list[str]:
 
 def _succeeded(cell: Cell) -> bool:
     """Return whether a cell may win. Declaring a quorum does not excuse a second leader."""
-    return cell.has_value and not cell.ending.outcome.is_failure and not cell.ending.stale
+    return cell.has_value and not cell.ending.outcome.is_failure and not cell.ending.has_two_leaders
 
 
 def _is_larger(cell: Cell, other: Cell) -> bool:

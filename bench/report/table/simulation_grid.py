@@ -12,7 +12,7 @@ from bench.report.table.entries import (
     explain_outcomes,
     fill_columns,
     list_values,
-    note_failures,
+    note_symptoms,
 )
 from bench.report.table.grids import Grid, GridColumn, Tone
 from bench.report.table.overview import Overview
@@ -53,7 +53,7 @@ def tabulate_simulation(overview: Overview) -> SimulationTable:
         if largest.n > section.n:
             shown.append(largest)
             messages = list_values(largest, MESSAGES, baseline)
-            messages = note_failures(messages, largest.show(MESSAGES))
+            messages = note_symptoms(messages, largest.endings)
             add(f"Among {pluralize(largest.n, 'node')}", {"messages": messages})
     for section in overview.idle:
         shown.append(section)
@@ -93,6 +93,6 @@ def _list_times(section: Section, time: Measure, baseline: Baseline) -> Entries:
             outcome, *others = reversed(cell.ending.phrases)
             value = f"{time.name.lower()} {entry.text}" if cell.has_value else ""
             below = "\n".join(filter(None, [*others, value, entry.second]))
-            tone = Tone.FAILURE if cell.is_wrong else Tone.PLAIN
+            tone = Tone.FAILURE if cell.ending.is_wrong else Tone.PLAIN
             entries[name] = entry._replace(text=outcome, second=below, tone=tone)
     return entries

@@ -1,4 +1,4 @@
-"""Say who had spurious elections in a cluster in which no node failed."""
+"""Say who had spurious elections, for the opening line on stability."""
 
 import math
 from collections.abc import Iterator
@@ -8,9 +8,10 @@ import pandas as pd
 
 from bench._support.plural import pluralize
 from bench.report.data.results import Results
-from bench.report.table.idle import list_idle_sections
-from bench.report.table.outcomes import format_length
-from bench.report.table.sections import Section
+from bench.report.table.outcomes import Cases, Symptom, format_length
+from bench.report.table.overview import make_overview
+from bench.report.table.pattern_cells import is_fault
+from bench.report.table.sections import Section, list_sections
 from bench.trial.format_names_and_units import capitalize_title, name_some
 
 WHAT_COUNTS = "An election counts if it ends a healthy leader’s term, even if that node wins again."
@@ -26,6 +27,10 @@ class Unstable(NamedTuple):
     trials: pd.DataFrame
 
     @property
+    def is_idle(self) -> bool:
+        return self.section.conditions.spec.only_watches
+
+    @property
     def names(self) -> list[str]:
         return list(self.trials["algorithm"].unique())
 
@@ -34,10 +39,13 @@ def describe_spurious_elections(book: Results) -> Iterator[str]:
     """Name the sections with the most of them, with the longest downtime, or another algorithm."""
 
     def order(it: Unstable) -> tuple[bool, float]:
-        # A fault of the links must not take the blame for what also happens without one
-        return bool(it.section.conditions.spec.link_faults), -it.trials[COUNT].max()
+        # A fault must not take the blame for what also happens without one
+        return not _is_plain(it.section), -it.trials[COUNT].max()
 
     found = [*_list_unstable(book.main), *_list_unstable(book.simulation, " (simulated)")]
+    overview = make_overview(book)
+    if overview and overview.is_digest:  # which leaves the failure patterns to "All cells"
+        found = [it for it in found if _is_plain(it.section) or it.is_idle]
     if not found:
         return
     worst = pd.concat([it.trials[[COUNT, DOWNTIME]] for it in found]).max()
@@ -51,14 +59,24 @@ def describe_spurious_elections(book: Results) -> Iterator[str]:
     yield WHAT_COUNTS
 
 
+def _is_plain(section: Section) -> bool:
+    """Return whether nothing but a crash of the leader gives a reason for an election."""
+    fault = section.conditions.spec
+    return not fault.link_faults and (fault.is_leader_crash or not is_fault(fault))
+
+
 def _list_unstable(part: Results, remark: str = "") -> Iterator[Unstable]:
-    for section in list_idle_sections(part):
-        trials = part.valid
-        is_own = (trials["fault"] == section.conditions.name) & (trials["n"] == section.n)
-        title = f"{capitalize_title(section.short_title)}, {pluralize(section.n, 'node')}{remark}"
-        unstable = trials[is_own & (trials[COUNT] > 0)]
-        if not unstable.empty:
-            yield Unstable(title, section, unstable)
+    trials = part.valid[["trial", "algorithm", COUNT, DOWNTIME]]
+    for section in list_sections(part):
+        cases = [
+            it.symptoms.get(Symptom.SPURIOUS_ELECTION, Cases()) for it in section.endings.values()
+        ]
+        numbers = [number for it in cases for number in it.numbers]
+        if numbers:
+            title = (
+                f"{capitalize_title(section.short_title)}, {pluralize(section.n, 'node')}{remark}"
+            )
+            yield Unstable(title, section, trials[trials["trial"].isin(numbers)])
 
 
 def _count_trials(book: Results, unstable: Unstable) -> str:
@@ -83,6 +101,6 @@ def _describe_worst(book: Results, unstable: Unstable) -> str:
         return f"{text}, and a trial{name_owner(name)} ended without a leader"
     length = format_length(downtime, unstable.section.endings[name].has_slow_links)
     text += f", and the longest downtime {length}{name_owner(name)}"
-    if "observe" in unstable.section.conditions.spec.names:
+    if unstable.section.conditions.spec.node_faults:
         return text
     return f"{text}, including the first election"

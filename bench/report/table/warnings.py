@@ -13,7 +13,7 @@ from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench.engines.base.clock import UNATTRIBUTED_WAIT, describe_short_times
 from bench.engines.base.handler_errors import identify_error
-from bench.report.data.classification import Outcome, mark_cut_off, mark_outcome
+from bench.report.data.classification import OUTCOMES, Symptom, mark_cut_off, mark_symptoms
 from bench.report.data.grouping import CELL_COLUMNS, mark_every_cut, mark_faults
 from bench.report.data.results import Results, keep_rows
 from bench.report.narrative.clocks import name_clocks
@@ -22,9 +22,10 @@ from bench.report.narrative.run_metadata import (
     format_unfinished,
     shorten_run_path,
 )
-from bench.report.table.outcomes import list_endings, list_failed
+from bench.report.table.outcomes import count_symptom, list_endings
 from bench.trial.execution_record import StopReason
 from bench.trial.format_names_and_units import fault_title, format_availability, name_some
+from bench.trial.judge_election import PERIODIC_HINT
 from bench.trial.withheld import explain_withheld
 
 MAX_NAMED_CELLS = 3
@@ -157,7 +158,7 @@ def describe_failures(results: Results) -> str | None:
     valid = keep_rows(results.valid, ~mark_every_cut(results.valid))
     kinds = {
         "did not end with one leader": valid[~valid["elected"]],
-        "had split brain": valid[mark_outcome(valid, Outcome.SPLIT_BRAIN)],
+        "had split brain": valid[mark_symptoms(valid, Symptom.SPLIT_BRAIN)],
     }
     parts = []
     for words, failed in kinds.items():
@@ -201,24 +202,28 @@ def explain_no_leader(results: Results) -> str:
         return f"{text} ({first})" if first else text
     if (trials["no_majority"] & mark_faults(trials, lambda fault: fault.is_final)).all():
         return f"{nobody}: no majority was left alive"
+    if mark_symptoms(results.valid, Symptom.ENDLESS_MESSAGES).all():
+        return ""  # they all had one
     if (trials["stop"] == StopReason.HORIZON).all() and (trials["guard"] == "").any():
         why = "all reached the horizon before quiescence"
         return f"{nobody}: {why}; if they are only slow, allow more time with --horizon"
-    endings = list_endings(results, CELL_COLUMNS).values()
-    counts = list_failed(endings)
-    if split := sum(ending.split_brains for ending in endings):
-        counts.append(f"{split:,} had split brain")
-    return f"{nobody}: {' and '.join(counts)}" if counts else nobody
+    endings = list_endings(results).values()
+    counts = [
+        f"{it.value} in {count:,}" for it in OUTCOMES if (count := count_symptom(endings, it))
+    ]
+    return f"{nobody}: {', '.join(counts)}" if counts else nobody
 
 
 def describe_violations(results: Results) -> str:
     """Say which trials violated a property although their algorithm's assumptions held."""
     broken = results.trials[results.trials["broken"]]
     is_cut_off = (broken["stop"] == StopReason.HORIZON) & (broken["violations"] == 0)
+    is_endless = is_cut_off & mark_symptoms(broken, Symptom.ENDLESS_MESSAGES)
     parts = []
     for trials, describe in (
         (broken[~is_cut_off], _describe_bug),
-        (broken[is_cut_off], _describe_cut_off),
+        (broken[is_cut_off & ~is_endless], _describe_cut_off),
+        (broken[is_endless], _describe_endless),
     ):
         if not trials.empty:
             what = f"{pluralize(len(trials), 'trial')} {describe(results, trials)}"
@@ -242,6 +247,11 @@ def _describe_cut_off(results: Results, broken: pd.DataFrame) -> str:
     return f"did not terminate within the automatic horizon, so {causes}"
 
 
+def _describe_endless(_: Results, broken: pd.DataFrame) -> str:
+    kinds = name_some(list(broken["endless_message"].unique()))
+    return f"agreed on a leader, but never stopped sending (mostly {kinds}; {PERIODIC_HINT})"
+
+
 def _format_culprit(results: Results, broken: pd.DataFrame) -> str:
     """Say whether the error is in the suite's algorithms or in the user's."""
     variants = map(results.variant, broken["algorithm"].unique())
@@ -255,23 +265,24 @@ def _format_culprit(results: Results, broken: pd.DataFrame) -> str:
 
 def _format_broken_cells(results: Results, broken: pd.DataFrame) -> str:
     """List three algorithms and faults of broken trials, and count the others."""
-    cells = broken[["algorithm", "fault"]].drop_duplicates()
+    is_early = mark_symptoms(broken, Symptom.FAILED_FIRST_ELECTION)
+    cells = broken[["algorithm", "fault"]].assign(is_early=is_early).drop_duplicates()
     places = []
-    for name, fault in cells.itertuples(index=False, name=None):
+    for name, fault, failed_first in cells.itertuples(index=False, name=None):
         algorithm = results.variant(name).label
         election = results.conditions(fault).title
-        places.append(f"{algorithm} under “{election}”")
+        places.append(f"{algorithm} {'before' if failed_first else 'under'} “{election}”")
     return _list_some(places)
 
 
 def describe_livelocks(results: Results) -> str | None:
     """Describe the cells with a livelock, lowest availability first, or return None."""
-    columns = ["algorithm", "fault", "n", "livelock", "availability", "leader_changes"]
+    columns = ["algorithm", "fault", "n", "symptoms", "availability", "leader_changes"]
     trials = results.trials.loc[~results.trials["invalid"], columns]
     found = []
     keys = ["algorithm", "fault", "n"]
     sizes = trials.groupby(keys).size().to_dict()
-    livelocked = trials[trials["livelock"].isin([True])]
+    livelocked = trials[mark_symptoms(trials, Symptom.LIVELOCK)]
     for (name, fault, n), stuck in livelocked.groupby(keys, sort=False):
         availability = stuck["availability"].median()
         who = f"{results.variant(str(name)).label} under “{results.conditions(str(fault)).title}”"

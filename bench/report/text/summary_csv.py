@@ -13,14 +13,14 @@ from bench._support.escaping import escape_csv, pad_decimals
 from bench._support.shared_paths import share_text
 from bench.errors import ElectionBenchWarning
 from bench.report.data.axes import Value, find_axes
+from bench.report.data.classification import TWO_LEADERS
 from bench.report.data.figure_subsets import name_settings
 from bench.report.data.grouping import CellKey
 from bench.report.data.measures import DOWNTIME, FAILOVER, IDLE_MESSAGES, LATENCY, MESSAGES, Caveat
 from bench.report.data.results import Results
 from bench.report.data.statistic import MEDIAN
 from bench.report.table.cells import Cell, list_cells
-from bench.report.table.outcomes import MEANINGS, Outcome
-from bench.report.table.pattern_cells import Tally, list_tallies
+from bench.report.table.outcomes import MEANINGS, Ending, Outcome, Symptom
 from bench.report.table.sections import Section, list_sections
 from bench.report.text.summary_edits import describe_edit, parse_sheet, read_sheet
 
@@ -41,10 +41,13 @@ def write_summary(results: Results) -> None:
         hint = "rename it and repeat the report to get the page's values"
         warnings.warn(f"{what}; {hint}", ElectionBenchWarning, 2)
         return
-    text = format_csv(tabulate_summary(results))
+    table = tabulate_summary(results)
+    text = format_csv(table)
     # After more trials, the new values alone could not tell the earlier ones from edits
     original = results.folder / ORIGINAL
-    edit = describe_edit(former, [read_sheet(original), parse_sheet(text)])
+    # Without that file, a missing column may be newer than the summary
+    comparable = text if original.exists() else format_csv(table.filter(former.columns))
+    edit = describe_edit(former, [read_sheet(original), parse_sheet(comparable)])
     if backup := replace_file(path, text.encode(), keep=edit is not None):
         what = f"{path} had {edit}"
         warnings.warn(f"{what}; the old file is kept as {backup}", ElectionBenchWarning, 2)
@@ -79,13 +82,12 @@ def _list_records(part: Results) -> Iterator[Record]:
     for section in sorted(list_sections(part), key=lambda it: it.key[0] not in part.main.faults):
         for key in section.keys:
             names = [patterns[key.fault], part.variant(key.algorithm).label, section.n]
-            tally = list_tallies(part).get(key, Tally())
             yield {
                 **dict(zip(KEY, names, strict=True)),
                 **_read_measures(section, key.algorithm),
-                **_read_failures(tally),
+                **_read_failures(section.endings[key.algorithm]),
                 "idle_messages_s": _scale(rates[key]),
-                "note": "; ".join(_explain(section, key.algorithm, tally)),
+                "note": "; ".join(_explain(section, key.algorithm)),
                 **_read_conditions(part, key),
             }
 
@@ -113,30 +115,29 @@ def _scale(cell: Cell) -> float:
     return round(cell.measure.scale * cell.value, 4)
 
 
-def _read_overlap(tally: Tally) -> float:
+def _read_overlap(ending: Ending) -> float:
     """Return the worst trial's time (s) with two leaders, or NaN if no trial could show it."""
-    if tally.split_lasting or tally.stale_lasting:
+    if ending.lasting:
         return math.inf
-    overlap = tally.split_s if tally.split else tally.stale_s
-    return overlap if overlap or tally.timed else math.nan
+    lengths = (cases.longest_s for it, cases in ending.symptoms.items() if it in TWO_LEADERS)
+    overlap = next(lengths, 0.0)
+    return overlap if overlap or ending.timed else math.nan
 
 
-def _read_failures(tally: Tally) -> Record:
+def _read_failures(ending: Ending) -> Record:
     return {
-        "unfinished_trials": tally.unfinished,
-        "no_leader_trials": tally.leaderless,
-        "split_brain_trials": tally.split,
-        "stale_leader_trials": tally.stale,
-        "worst_two_leaders_ms": round(1e3 * _read_overlap(tally), 4),
+        "unfinished_trials": ending.unfinished,
+        **{f"{it.name.lower()}_trials": ending.count_trials(it) for it in Symptom},
+        "worst_two_leaders_ms": round(1e3 * _read_overlap(ending), 4),
     }
 
 
-def _explain(section: Section, name: str, tally: Tally) -> Iterator[str]:
+def _explain(section: Section, name: str) -> Iterator[str]:
     """Say why values of a cell are missing, or cannot be compared."""
     messages, latency, time = (section.show(it)[name] for it in (MESSAGES, LATENCY, section.time))
-    if not tally.reached:
+    if not messages.ending.reached:
         yield f"{Outcome.NOT_TESTED.value}: {MEANINGS[Outcome.NOT_TESTED]}"
-    elif math.isnan(_read_overlap(tally)):
+    elif math.isnan(_read_overlap(messages.ending)):
         yield f"two leaders: {Outcome.NOT_TESTED.value}, since {MEANINGS[Outcome.NOT_TESTED]}"
     if messages.has_failed:
         yield messages.failures

@@ -68,7 +68,7 @@ def test_what_never_elected_is_never_averaged_on_the_page_or_on_the_terminal(tmp
     assert spot is not None
     assert (spot.text, spot.more) == ("3.00 s", "2 of 5: > 40.0 s")
     row = row_of(build_report(results).read_text(), "everything", "redis-lock")
-    assert (row["Leaderless, ms"], row["What went wrong"]) == ("3,001", "2 had no single leader when the trial ended")
+    assert (row["Leaderless, ms"], row["What went wrong"]) == ("3,001", "no leader in 2 of 5 (trials 3, 4)")
 
 
 def test_lasting_split_brain_is_as_bad_as_no_leader(tmp_path: Path) -> None:

@@ -49,8 +49,8 @@ def test_what_did_not_finish_is_counted_and_never_averaged(tmp_path: Path) -> No
     row = row_of(page, "everything", "Bully")
     assert (row["Elected"], row["Messages"], row["Latency, ms"]) == ("3/5", "64", "6.00")
     assert row["What went wrong"] == (
-        "2 ended without a leader; ✗ 2 violated a property; 1 reached the horizon; 1 ended in an error; 1 invalid"
-        " (trials 3, 4, 5)"
+        "no leader in 2 of 5 (trials 3, 4); ✗ 2 violated a property (trials 3, 4); 1 reached the horizon (trial 3); "
+        "1 ended in an error (trial 4); 1 invalid (trial 5)"
     )
     assert row_of(page, "everything", "Ring")["Messages"] == "—"
     assert row_of(page, "everything", "Ring")["Outcome"] == "no leader"

@@ -234,6 +234,14 @@ def a_guard_stops_a_storm_while_a_leader_serves() -> tuple[Columns, Columns]:
 
 
 @written
+def the_horizon_finds_all_nodes_agreed() -> tuple[Columns, Columns]:
+    history = History("bully")
+    history.elect(10, leader=0, voters=[0, 1, 2])
+    row = history.row(stop=StopReason.HORIZON, end=10**12, sent={Coordinator: 900})
+    return asdict(row), {"verdict": "unknown", "agreed_at_stop": True, "endless_message": "Coordinator"}
+
+
+@written
 def no_node_learns_of_a_dead_one() -> tuple[Columns, Columns]:
     row = History("bully", dead=(2,)).row()
     return asdict(row), {"verdict": "no_leader", "within_model": False, "withheld": "dead node"}

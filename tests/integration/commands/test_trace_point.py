@@ -11,9 +11,11 @@ from bench import api
 from bench.commands.trace_point import find_point
 from bench.report.data.load import load_results
 from bench.report.data.points import list_points, name_point
+from bench.report.page.all_cells import tabulate_everything
 from bench.runs.storage.reader import stored_events
 from tests import ROOT
 from tests.helpers.commands import run_command
+from tests.helpers.fake_runs import read_lines
 from tests.helpers.in_process import refusal, succeed
 
 CRASH = ("-f", "leader-crash")
@@ -50,6 +52,17 @@ def test_it_shows_the_median_trial_and_names_the_slowest(run, n):
 
     _, *command = shlex.split(done.stderr.splitlines()[-1].partition("): ")[2].replace(" -m bench", ""))
     assert f"Critical path of the downtime: {1e3 * point.downtime_s[slowest]:.0f} ms" in succeed(*command).stdout
+
+
+def test_it_shows_a_trial_that_the_page_names_although_its_events_were_not_kept(tmp_path, no_figures):
+    options = {"nodes": 5, "faults": "pause:leader,for=700ms", "trials": 9, "engine": "simulate"}
+    run = api.run(algorithms="bully", out=tmp_path / "run", **options)
+    shutil.rmtree(run.folder / "events")
+    (line,) = read_lines(tabulate_everything(run))
+    trial = int(re.match(r"split brain in 9 of 9 \(trials \d+, (\d+)", line["What went wrong"])[1])
+    done = succeed("trace", str(run.folder), str(trial))
+    assert f"seed {run.trials.set_index('trial').seed[trial]}:" in done.stdout
+    assert "so it was repeated" in done.stderr
 
 
 def test_several_points_are_told_apart_by_their_flags(run):
@@ -131,6 +144,10 @@ def test_the_code_of_a_user_is_loaded_only_to_repeat_a_trial_and_only_if_it_is_n
         typed = shlex.split(line.partition("if you trust it, write ")[2])
         assert "Critical path" in succeed("trace", "run", *typed, "-n", "5").stdout
         assert "Critical path" in succeed("trace", "run", "-a", "traced_lcr.py", "-n", "5").stdout
+        rows = load_results(tmp_path / "run").trials
+        number = str(rows.trial[(rows.algorithm != "ring") & ~rows.trial.isin(stored_events(tmp_path / "run"))].min())
+        assert "if you trust it, write" in refusal("trace", "run", number, cwd=tmp_path)
+        assert "Critical path" in succeed("trace", "run", number, *typed).stdout
 
 
 @pytest.mark.parametrize("flags", ["-e simulate --topology star --param spy.py.answer_timeout=3", "-e processes"])

@@ -106,7 +106,8 @@ def label_with_value(panel: Panel, curve: Curve) -> str:
     last = curve.points[-1]
     if is_crossed(last):
         # To wait for a majority is what such an algorithm must do
-        return curve.label + (": no quorum" if last.cell.ending.awaits_quorum else " fails")
+        ending = last.cell.ending
+        return curve.label + (": no quorum" if 0 < ending.waiting == ending.trials else " fails")
     cells = [point.cell for point in curve.points if point.cell.has_value] or [last.cell]
     unit = "%" if panel.measure.is_fraction else ""
     remark = " (not swept)" if curve.is_level else ""

@@ -165,7 +165,7 @@ def is_crossed(point: Point) -> bool:
 
 
 def _is_hollow(point: Point) -> bool:
-    return (point.has_failures or point.cell.ending.stale > 0) and point.cell.has_value
+    return (point.has_failures or point.cell.ending.has_two_leaders) and point.cell.has_value
 
 
 def _is_untested(point: Point) -> bool:

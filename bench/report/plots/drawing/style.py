@@ -75,8 +75,6 @@ ON_OUTCOME = "#17191c"  # the colour of text
 OUTCOME_COLOURS = {
     Outcome.SPLIT_BRAIN: "#C3ACEE",
     Outcome.NO_LEADER: "#D5D9E2",
-    Outcome.DISAGREEMENT: "#D3E6F5",
-    Outcome.ABORTED: "#E8DCD0",
     Outcome.STALE_LEADER: "#FCEDBF",
     Outcome.NOT_TESTED: "#F3F4F6",
     Outcome.ONE_LEADER: "#DFF1E5",

@@ -33,6 +33,7 @@ CASES = {
             "real": [False] * 7 + [True],
             "has_quorum": [False] * 7 + [True],
             "outcome": ["one leader", "disagreement", None, None, "one leader", "no leader", "no leader", "one leader"],
+            "symptoms": ["", "disagreement", "", "", "", "no leader", "no leader", ""],
             "latency_s": [1.5, None, None, 1, 1, None, None, None],
         },
     ),

@@ -174,6 +174,7 @@ def test_lossy_links_hide_no_spurious_election_without_them(tmp_path):
     assert "in 2 of 2 trials. The most in one trial was 9 (Bully)" in other
 
 
-def test_only_a_cluster_that_was_watched_has_a_line_on_stability(tmp_path):
+def test_to_replace_a_paused_leader_is_no_instability(tmp_path):
     paused = CRASH | {"fault": "pause:leader,for=1s", "spurious_elections": 1}
+    paused["fault_log"] = "pause:leader,for=1s: pause 7 (leader) after 0s"
     assert "Stability" not in say(tmp_path, trials(**paused), trials(spurious_elections=0, **IDLE))

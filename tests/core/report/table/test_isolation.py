@@ -21,11 +21,11 @@ def read_column(run):
         ("raft", {"overlap_s": [0, 0.72]}, Entry("stale leader, 720 ms", second="in 1 of 2")),
         ("raft", {}, Entry("one leader")),
         ("raft", {"failover_s": None}, Entry("not tested")),  # it healed before a successor was elected
-        ("raft", {"verdict": ["elected", "split"]}, Entry("unfinished in 1 of 2", Tone.FAILURE)),
+        ("raft", {"verdict": ["elected", "split"]}, Entry("disagreement in 1 of 2", Tone.FAILURE)),
         (
             "bully",
             {"overlap_s": 0.5, "verdict": "split", "leaders": 2},
-            Entry("split brain, to the end", Tone.FAILURE, "unfinished in 1 of 1"),
+            Entry("split brain, to the end", Tone.FAILURE, "disagreement in 1 of 1"),
         ),
     ],
 )

@@ -46,11 +46,11 @@ CASES = [
     ("bully", KEPT | {"fault": "pause:leader,for=1s+delay:1ms"}, "not tested"),
     ("bully", {"overlap_s": 0.001, "clock_error_s": 0.002}, "not tested"),
     ("bully", KILLED, "not tested"),
-    ("bully", FAILED | {"faults_fired": 0}, "no leader"),
+    ("bully", FAILED | {"faults_fired": 0}, "failed first election"),
     ("raft", {"overlap_s": 1.0}, "stale leader"),
     ("raft", {"overlap_s": 1.0, "fault": MINORITY}, "stale leader"),
     ("raft", {"overlap_s": 1.0, "fault": "pause:leader,for=10s"}, "stale leader"),
-    ("raft", {"overlap_s": 1.0, "violations": [0, 1]}, "split brain in 1 of 2"),
+    ("raft", {"overlap_s": 1.0, "violations": [0, 1]}, "stale leader in 1 of 2, split brain in 1 of 2"),
     ("raft", {"overlap_s": 1.0, "livelock": True}, "livelock, stale leader"),
     ("raft", KEPT | {"fault": MAJORITY_SIDE, "timeout_s": 1.0}, "one leader"),
     ("raft", KEPT | {"fault": MAJORITY_SIDE, "timeout_s": 11.0}, "not tested"),
@@ -80,7 +80,9 @@ def test_an_ending_counts_valid_trials_and_times_the_affected_ones(tmp_path):
     rows = trials(fault=ISOLATED, failover_s=2.0, overlap_s=[0.0, 0.0, 0.0, 1.0, 3.0])
     others = [*trials(fault=ISOLATED, **FAILED), *trials(fault=ISOLATED, overlap_s=9.0, **KILLED)]
     (section,) = list_sections(run_of(tmp_path / "run", rows, others).textbook)
-    assert section.endings["bully"][:7] == (Outcome.SPLIT_BRAIN, 2, 6, 5, 2.0, 3.0, 1)
+    assert section.endings["bully"][:6] == (Outcome.SPLIT_BRAIN, 2, 6, 5, 2.0, 3.0)
+    numbers = {it.value: list(cases.numbers) for it, cases in section.endings["bully"].symptoms.items()}
+    assert numbers == {"split brain": [3, 4], "no leader": [5]}
 
 
 def test_a_livelock_is_no_leader_although_one_leads_at_the_end(tmp_path):

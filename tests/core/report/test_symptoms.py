@@ -1,0 +1,150 @@
+"""Each symptom in the rows of a run reaches the terminal, `summary.csv` and the page, with its count."""
+
+import csv
+from collections import defaultdict
+from random import Random
+
+import pytest
+
+from bench import api
+from bench.report.compare.failures import compare_outcomes
+from bench.report.data.classification import Symptom
+from bench.report.page.all_cells import tabulate_everything
+from bench.report.page.html_report import build_report
+from bench.report.table.grids import Grid
+from bench.report.table.warnings import list_warnings
+from bench.report.text.summary_csv import tabulate_summary
+from bench.report.text.text_blocks import list_blocks
+from tests.faulty_algorithms.repeating import ForgetsOne, Repeats, RepeatsBesidePulse, Ticks
+from tests.helpers.fake_runs import read_lines
+from tests.helpers.nightly import parametrize
+from tests.helpers.written_reports import CRASH, say
+from tests.helpers.written_runs import FAILED, run_of, served, trials
+
+pytestmark = pytest.mark.usefixtures("no_figures")
+
+# An algorithm, a fault, and the symptoms that some of their trials have with the first seed
+CELLS = [
+    ("raft", "leader-crash", set()),
+    ("raft", "pause:leader,for=700ms", {"stale leader"}),
+    ("bully", "leader-crash+loss:0.3", {"split brain", "spurious election"}),
+    ("bully", "loss:0.35+observe:for=1s", {"outage", "spurious election"}),
+    ("ring", "leader-crash+loss:0.1", {"no leader"}),
+    ("lamport", "leader-crash+loss:0.1", {"disagreement"}),
+    ("tests.faulty_algorithms.homework:NobodyWins", "leader-crash", {"failed first election"}),
+    ("tests.faulty_algorithms.repeating:Repeats", "none", {"endless messages"}),
+]
+
+
+def simulate(folder, algorithm, fault="none", **options):
+    usual = {"nodes": 5, "trials": 1, "seed": 1, "engine": "simulate"}
+    return api.run(algorithms=algorithm, faults=fault, out=folder / "run", **usual | options)
+
+
+def diagnose(row):
+    """Yield the symptoms of a stored row, by the definitions in the manual."""
+    never_injected = int(row["faults_planned"]) > int(row["faults_fired"]) == 0
+    if row["violations"] != "0" or float(row["overlap_s"]) > 0 or int(row["leaders"]) > 1:
+        yield "stale leader" if row["algorithm"] == "raft" and row["violations"] == "0" else "split brain"
+    if row["livelock"] == "True":
+        yield "livelock"
+    if row["serves_at_end"] == "False":
+        yield "failed first election" if never_injected else "no leader"
+    elif row["verdict"] != "elected" and row["livelock"] == "False":
+        if row["endless_message"]:
+            yield "endless messages"
+        elif row["guard"] or row["agreed_at_stop"] == "True":
+            yield "aborted"
+        else:
+            yield "failed first election" if never_injected else "disagreement"
+    if int(row["spurious_elections"]) > row["fault"].count("pause:leader"):
+        yield "spurious election"
+    if row["fault"] != "none" and not never_injected and float(row["downtime_s"]) > 0:
+        yield "outage"
+
+
+def check_outputs(run):
+    """Hold the outputs of a run of one cell against its rows, and return the symptoms that they name."""
+    with (run.folder / "trials.csv").open() as file:
+        rows = list(csv.DictReader(file))
+    expected = defaultdict(list)
+    for row in rows:
+        for word in diagnose(row):
+            expected[word].append(row["trial"])
+
+    (summary,) = tabulate_summary(run).to_dict("records")
+    for symptom in Symptom:
+        assert summary[f"{symptom.name.lower()}_trials"] == len(expected.get(symptom.value, ()))
+
+    # If no trial was spared, the downtime says it
+    if not any(row["downtime_s"] == "0.0" for row in rows):
+        expected.pop("outage", None)
+    grids = [block for block in list_blocks(run, is_brief=True) if isinstance(block, Grid)]
+    terminal = "\n".join(line for grid in grids for _, row in grid.rows for entry in row for line in entry.lines)
+    (cell,) = read_lines(tabulate_everything(run))
+    parts = cell.get("What went wrong", "").split("; ")
+    page = build_report(run).read_text()
+    for word in (symptom.value for symptom in Symptom):
+        listed = [part for part in parts if part.startswith(f"{word} in ")]
+        assert (f"{word} in " in terminal) == bool(listed) == (word in expected)
+        for part in listed:
+            count = f"{word} in {len(expected[word])} of {len(rows)}"
+            assert count in terminal
+            assert part.startswith(count)
+            assert part in page
+            numbers = part.removesuffix(")").removesuffix(", …").partition("(trial")[2].partition(" ")[2]
+            assert len(set(numbers.split(", ")).intersection(expected[word])) == min(3, len(expected[word]))
+    return set(expected)
+
+
+@pytest.mark.parametrize(("algorithm", "fault", "due"), CELLS)
+@parametrize("seed", [1], nightly=range(2, 12))
+def test_each_symptom_in_the_rows_reaches_every_output(tmp_path, algorithm, fault, due, seed):
+    rng = Random(seed)
+    run = simulate(tmp_path, algorithm, fault, seed=seed, nodes=rng.randint(5, 7), trials=rng.randint(8, 12))
+    named = check_outputs(run)
+    assert due <= named or seed > 1
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "options", "outcome"),
+    [
+        (Repeats, {}, "endless messages"),
+        (RepeatsBesidePulse, {}, "endless messages"),
+        (Ticks, {}, "aborted"),
+        (ForgetsOne, {}, "disagreement"),
+        ("raft", {"fault": "none:for=60s", "horizon": "20s"}, "aborted"),
+        ("ring", {"horizon": "190ms"}, "aborted"),
+    ],
+)
+def test_nodes_that_agree_at_the_horizon_do_not_disagree(tmp_path, algorithm, options, outcome):
+    run = simulate(tmp_path, algorithm, **options)
+    assert list(run.trials["outcome"]) == [outcome]
+    said = " ".join(warning.text for warning in list_warnings(run))
+    assert ("mostly Invite" in said and "Periodic" in said) == (outcome == "endless messages")
+
+
+def test_a_fault_that_never_came_is_not_blamed(tmp_path):
+    early = CRASH | FAILED | {"stop": "quiescent", "serves_at_end": False, "faults_planned": 1, "faults_fired": 0}
+    said = say(tmp_path, trials(**CRASH), trials("bully", 2, **early))
+    assert said["Fault tolerance"] == "Leader crash: 200 ms (Bully) of downtime."
+    assert said["Termination"].endswith("Bully sometimes failed in the first election, before the fault.")
+
+
+def test_a_median_of_zero_does_not_hide_an_outage(tmp_path):
+    groups = (
+        trials(fault="crash:f1", **served([0.0, 0.0, 0.0, 0.1, 0.3])),
+        trials("raft", fault="crash:f1", **served(0.0)),
+    )
+    line = say(tmp_path, *groups)["Fault tolerance"]
+    assert line.endswith(": 0 ms (Raft) of downtime; Bully had an outage in 2 of 5, median 200 ms.")
+
+
+def test_a_deposed_successor_is_named_by_the_opening_lines_and_by_compare(tmp_path):
+    deposed = trials(**CRASH, spurious_elections=[0, 2, 1])
+    assert say(tmp_path, deposed)["Stability"].startswith(
+        "Leader crash, 8 nodes: Bully had spurious elections in 2 of 3"
+    )
+    before = run_of(tmp_path / "before", trials(**CRASH, spurious_elections=[0, 0, 0]))
+    (change,) = compare_outcomes(before, run_of(tmp_path / "after", deposed))
+    assert list(change.after.symptoms[Symptom.SPURIOUS_ELECTION].numbers) == [1, 2]
