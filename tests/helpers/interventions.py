@@ -107,7 +107,7 @@ class Played(NamedTuple):
         """Return what each node did until the last outage ended, without heartbeats and timers."""
         end = self.path.parts[-1].end
         order = defaultdict(list)
-        for event in self.log.non_heartbeat_events:
+        for event in self.log.list_events_without(self.log.heartbeats):
             if self.log.counted_from <= event.time <= end and event.what != EventKind.TIMER:
                 order[event.node].append((event.what, event.peer, event.leader, event.kind))
         return order
@@ -152,7 +152,7 @@ def play(scenario: Scenario, **change) -> Played | None:
 def list_unnamed_losses(trial: Played) -> list[Event]:
     """List the algorithm's messages that were lost during an outage, and that the path does not name."""
     named = {send.message for part in trial.path.parts for send in part.lost}
-    drops = (event for event in trial.log.non_heartbeat_events if event.what == EventKind.DROP)
+    drops = (event for event in trial.log.list_events_without(trial.log.heartbeats) if event.what == EventKind.DROP)
     outages = [range(outage[0].begin, outage[-1].end) for outage in trial.path.outages]
     return [it for it in drops if it.message not in named and any(it.time in outage for outage in outages)]
 

@@ -45,8 +45,22 @@ class Punctual(Node):
         super().on_timeout(name)
 
 
+class Stamp(Periodic, frozen=True):
+    time: float
+
+
 class PunctualLease(Punctual, Lease):
+    """It also sends its readings, so a replay that reads another time diverges from the log."""
+
+    messages = (*Lease.messages, Stamp)
     record = LastTime
+
+    def on_timeout(self, name):
+        super().on_timeout(name)
+        self.send(self.ports[0], Stamp(self.now))
+
+    def on_stamp(self, port, msg):
+        pass
 
     def look(self):
         super().look()

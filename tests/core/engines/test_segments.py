@@ -68,15 +68,17 @@ def test_segments_meet_link_faults_uncounted(play, fault, what, column):
 
 
 def test_the_counters_leave_segments_out_if_a_log_has_overflowed():
-    (scenario,) = plan(CONNECTING, faults="loss:0.3")
-    with LauncherClient((CONNECTING,), fixed_cost_ns=STEP_NS) as launcher:
-        observation = launcher.observe(scenario)
-    from_logs = make_execution(observation, scenario)
-    for state in observation.nodes:
-        state.after = (*state.after[: shm.LOG_LOST], 1, *state.after[shm.LOG_LOST + 1 :])
-    from_counters = make_execution(observation, scenario)
-    for name in ("sent", "bytes", "received", "dropped"):
-        assert getattr(from_counters, name) == getattr(from_logs, name), name
+    counts = []
+    with LauncherClient((PLAIN, ACKNOWLEDGING), fixed_cost_ns=STEP_NS) as launcher:
+        for scenario in plan(f"{PLAIN},{ACKNOWLEDGING}", faults="leader-crash+loss:1,on=0-1"):
+            observation = launcher.observe(scenario)
+            for state in observation.nodes:
+                state.after = (*state.after[: shm.LOG_LOST], 1, *state.after[shm.LOG_LOST + 1 :])
+            execution = make_execution(observation, scenario)
+            counts.append((sum(execution.sent.values()), execution.received, execution.lost, execution.dropped))
+    plain, acknowledging = counts
+    assert all(plain)
+    assert acknowledging == plain
 
 
 def test_a_trace_shows_only_the_segments_on_the_critical_path(play):

@@ -30,7 +30,9 @@ from tests.helpers.traces import BEATS, FAULTS, plan_trial, real, simulated
 
 
 def kinds_sent(log: Log) -> Counter[str]:
-    return Counter(e.kind for e in log.non_heartbeat_events if e.what == "send" and e.time >= log.counted_from)
+    return Counter(
+        e.kind for e in log.list_events_without(log.heartbeats) if e.what == "send" and e.time >= log.counted_from
+    )
 
 
 def test_a_message_named_like_one_of_the_detector_is_seen_and_counted(engine: LauncherClient) -> None:
@@ -87,8 +89,8 @@ def test_real_processes_leave_the_same_kind_of_log(engine: LauncherClient, fault
     log = real(engine, "ring" if fault.startswith("pause") else "bully", 5, fault, detector)
     check_causality(log)
     twin = simulated("ring" if fault.startswith("pause") else "bully", 5, fault, detector, delta=0.05)
-    assert {e.what for e in log.non_heartbeat_events} - {"duplicate", "drop"} == {
-        e.what for e in twin.non_heartbeat_events
+    assert {e.what for e in log.list_events_without(log.heartbeats)} - {"duplicate", "drop"} == {
+        e.what for e in twin.list_events_without(twin.heartbeats)
     } - {
         "duplicate",
         "drop",
@@ -339,8 +341,11 @@ def test_the_diagram_shows_what_happened() -> None:
     arrows = [arrow for arrow in picture.arrows if log.classes[arrow.kind] != "detector"]
     assert len(picture.arrows) - len(arrows) < 5
     assert len(arrows) == sum(
-        max(1, len([r for r in log.non_heartbeat_events if r.what == "receive" and r.message == e.message]))
-        for e in log.non_heartbeat_events
+        max(
+            1,
+            len([r for r in log.list_events_without(log.heartbeats) if r.what == "receive" and r.message == e.message]),
+        )
+        for e in log.list_events_without(log.heartbeats)
         if e.what == "send"
     )
     assert {arrow.kind for arrow in arrows} == {"Election", "Ok", "Coordinator"}
