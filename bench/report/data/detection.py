@@ -37,6 +37,16 @@ def read_detector(text: str, period: float, timeout: float) -> HeartbeatTiming |
     return timing if has_run else None
 
 
+def mark_only_heartbeats(results: Results) -> "pd.Series[bool]":
+    """Mark the trials of the algorithms that declare no other messages than heartbeats."""
+    kinds = results.kinds
+    is_heartbeat = kinds["class"] == "detector"
+    numbers = results.trials["trial"]
+    # A kind that an algorithm declares has a row even if it was not sent
+    has_others = numbers.isin(kinds.loc[~is_heartbeat, "trial"]) | (results.trials["messages"] > 0)
+    return numbers.isin(kinds.loc[is_heartbeat, "trial"]) & ~has_others
+
+
 def count_suspicions(results: Results) -> "pd.Series[float]":
     """Count in each finished trial what the failure detector sent besides its heartbeats."""
     kinds = results.kinds

@@ -7,7 +7,7 @@ import pandas as pd
 
 from bench.report.data.classification import mark_cut_off, mark_shared_terms
 from bench.report.data.grouping import CELL_COLUMNS, Values, depends_on_delta, group_trials
-from bench.report.data.measures import LEADERLESS, MESSAGES
+from bench.report.data.measures import ALL_MESSAGES, IDLE_MESSAGES, LEADERLESS, MESSAGES, Measure
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
 from bench.report.table.grids import Grid, make_grid
@@ -28,6 +28,8 @@ MAX_TRIALS_NAMED = 3  # for each symptom
 EMPTY_CELL = "—"  # an empty cell
 NAME_HEAD = "Election"  # of the column that names the fault
 SPELLING = "spelling"  # of the fault on the command line; no column, but the tooltip of its name
+TRAFFIC = (MESSAGES, ALL_MESSAGES, IDLE_MESSAGES)  # a row has only the `costs` of its section
+HEADS: dict[Measure, str] = {IDLE_MESSAGES: "Idle messages/s"}
 TableLine = dict[str, str]  # by column
 
 
@@ -100,15 +102,18 @@ def _list_algorithms(book: Results) -> Iterator[TableLine]:
 
 def _format_measures(section: Section, baseline: Baseline, name: str) -> TableLine:
     """Format each measure of an algorithm, with its interval and the value of an older run."""
-    line = {}
-    for measure in section.columns:
+    line: TableLine = {}
+    for measure in dict.fromkeys([*TRAFFIC, *section.columns]):
         cell = section.show(measure)[name]
-        change = baseline.compare(section, name, cell)
-        line[measure.head] = cell.text if cell.quantity else ""
-        line[f"{measure.name}, interval"] = cell.interval
-        line[f"{measure.name}, before"] = change or ""
+        texts = {
+            HEADS.get(measure, measure.head): cell.text if cell.quantity else "",
+            f"{measure.name}, interval": cell.interval,
+            f"{measure.name}, before": baseline.compare(section, name, cell) or "",
+        }
         if measure is MESSAGES:
-            line["Suspicions"] = cell.format_value(cell.omitted) if cell.omitted else ""
+            texts["Suspicions"] = cell.format_value(cell.omitted) if cell.omitted else ""
+        applies = measure in section.costs or measure not in TRAFFIC
+        line |= texts if applies else dict.fromkeys(texts, "")
     return line
 
 

@@ -33,6 +33,7 @@ from bench.report.table.pattern_cells import (
     NO_FAULT,
     NO_MAJORITY,
     NO_MEAN,
+    NO_RATE,
     NOT_RUN,
     NOT_SEEN,
     SAME_TERM,
@@ -61,6 +62,7 @@ KEYS = {  # to the words in cells
     NO_MAJORITY: "too few nodes are left for a quorum, so the algorithm correctly waits",
     UNTESTED.text: MEANINGS[Outcome.NOT_TESTED],
     NO_MEAN.text: "most trials did not terminate",
+    NO_RATE.text: "no heartbeats were measured after the last election",
     "heartbeats": "they decide the election, and are not counted",
 }
 
@@ -157,6 +159,7 @@ def _describe_row(chart: PatternChart, row: Property) -> str:
     """Say what the bars of a row measure, and what their further looks mean."""
     cells = _list_cells(chart, row)
     marks = {cell.mark for cell in cells}
+    has_idle = any(pattern.fault.only_watches for pattern in chart.patterns)
     measures = {
         Property.FAULT_TOLERANCE: f"{chart.time.name.lower()} in ms, median",
         Property.UNIQUENESS: "time with two leaders in ms, in total, worst trial",
@@ -165,6 +168,7 @@ def _describe_row(chart: PatternChart, row: Property) -> str:
     }
     additions = {
         "; if most trials had none, of those with an outage": any(it.outages for it in cells),
+        "; of an idle cluster, only those": row is Property.COST and has_idle,
         "; red: some trials ended without a leader": Mark.NO_LEADER in marks,
         "; red: split brain": Mark.TWO_LEADERS in marks,
         "; hollow: a stale leader": Mark.STALE_LEADER in marks,

@@ -1,5 +1,6 @@
 """Look up what the cells of a table were in an older run."""
 
+from bench.report.data.measures import MESSAGES
 from bench.report.data.results import Results
 from bench.report.data.statistic import MEAN
 from bench.report.table.cells import Cell
@@ -23,7 +24,7 @@ class Baseline:
         before = self.sections.get(section.key)
         if before is None:
             return None
-        column = before.mean_messages if new.statistic == MEAN else before.columns[new.measure]
+        column = (before.means if new.statistic == MEAN else before.columns)[new.measure]
         return column.get(name)
 
     def compare(self, section: Section, name: str, new: Cell) -> str | None:
@@ -35,7 +36,7 @@ class Baseline:
 
     def compare_outcome(self, section: Section, name: str) -> str | None:
         """Return how the trials of a cell ended before, or None if they ended alike."""
-        old = self._find(section, name, section.mean_messages[name])
+        old = self._find(section, name, section.show(MESSAGES)[name])
         if old is None or old.ending.text == section.endings[name].text:
             return None
         return old.ending.text

@@ -313,7 +313,7 @@ class PanelMaker:
         if is_setting and cell.caveat is Caveat.DETECTION:
             cell = cell._replace(caveat=None)
         theorem = math.nan
-        if measure is MESSAGES:
+        if measure is MESSAGES and cell.caveat is not Caveat.PERIODIC:
             theorem = predict_cells(self.results.whole).get(key, math.nan)
         absent = None if self.x.is_numeric else "default"
         return Point(self.options[key].get(self.x.name, absent), cell, key, theorem)

@@ -46,7 +46,7 @@ def label_measure(measure: Measure, statistic: Statistic = MEDIAN) -> str:
     if measure.is_fraction:
         return f"{measure.name.lower()} (% of trials)"
     name = name_measure(measure)
-    unit = "" if name.lower() == measure.unit.lower() else f" ({measure.unit})"
+    unit = "" if name.lower().endswith(measure.unit.lower()) else f" ({measure.unit})"
     return f"{name}, {statistic.name}{unit}" if statistic.percent else name + unit
 
 

@@ -8,7 +8,12 @@ import numpy as np
 import pandas as pd
 
 from bench.report.data.aggregates import sends_periodically
-from bench.report.data.detection import count_suspicions, has_pulse, read_detector
+from bench.report.data.detection import (
+    count_suspicions,
+    has_pulse,
+    mark_only_heartbeats,
+    read_detector,
+)
 from bench.report.data.grouping import (
     CELL_COLUMNS,
     CellKey,
@@ -17,6 +22,7 @@ from bench.report.data.grouping import (
     read_records,
 )
 from bench.report.data.measures import (
+    ALL_MESSAGES,
     DETECTION,
     DOWNTIME,
     FAILOVER,
@@ -115,7 +121,7 @@ class Cell(NamedTuple):
         if self.measure.is_time and self.measure in MEASURES:
             return self.ending.format_ms(value)
         is_large_mean = self.statistic == MEAN and MAX_FRACTIONAL_MEAN < value < math.inf
-        if is_large_mean and self.measure is MESSAGES:
+        if is_large_mean and self.measure in (MESSAGES, ALL_MESSAGES):
             value = round(value)
         return self.measure.format(value)
 
@@ -277,7 +283,7 @@ def _list_behaviours(results: Results) -> dict[CellKey, Behaviour]:
     periodic = set(trials.loc[sends_periodically(trials), "algorithm"])
     periodic.update(name for name in results.algorithms if has_pulse(results, name))
     settings = trials[["detector", *TIMINGS]].assign(beats=has_heartbeats(trials))
-    marks = _mark_caveats(trials, periodic).astype(float).where(trials["finished"])
+    marks = _mark_caveats(results, periodic).astype(float).where(trials["finished"])
     by_cell = _list_extras(results).groupby(cells, sort=False)
     means = read_records(by_cell.mean().fillna(0.0))
     frames = (
@@ -302,15 +308,16 @@ def _list_behaviours(results: Results) -> dict[CellKey, Behaviour]:
     return found
 
 
-def _mark_caveats(trials: pd.DataFrame, periodic: set[str]) -> pd.DataFrame:
+def _mark_caveats(results: Results, periodic: set[str]) -> pd.DataFrame:
     """Mark the trials of which a measure may say nothing. `periodic` have their own heartbeats."""
+    trials = results.trials
     has_elected = trials["failover_time_s"].notna() | (trials["faults_planned"] == 0)
     has_elected |= mark_faults(trials, lambda fault: not fault.node_faults)
     reaches_all = trials["messages"] >= trials["n"] - 1
     is_periodic = trials["algorithm"].isin(periodic) & has_elected & ~reaches_all
     marks = {
         Caveat.CPU_BOUND: trials["cpu_bound"],
-        Caveat.PERIODIC: is_periodic,
+        Caveat.PERIODIC: is_periodic | mark_only_heartbeats(results),
         Caveat.AWAITS_FAULT_END: trials["awaits_fault_end"],
     }
     return pd.DataFrame(marks)

@@ -9,11 +9,10 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
-from bench.report.data.measures import MESSAGES
+from bench.report.data.measures import ALL_MESSAGES, IDLE_MESSAGES, MESSAGES, Measure
 from bench.report.data.results import Results
-from bench.report.table.idle import measure_traffic
 from bench.report.table.outcomes import TO_THE_END, Symptom
-from bench.report.table.overview import make_overview
+from bench.report.table.overview import Overview, make_overview
 from bench.report.table.pattern_cells import NOT_TIMED, Mark, PatternCell, Property, measure_cost
 from bench.report.table.patterns import Pattern, PatternChart, make_pattern_chart
 from bench.report.table.sections import Column, Section, list_sections
@@ -27,6 +26,7 @@ from bench.trial.format_names_and_units import (
     spell_number,
 )
 
+WITH_HEARTBEATS = "with the heartbeats and suspicions of the downtime"
 NOTHING_FAILED = {
     Property.UNIQUENESS: "no trial had two leaders",
     Property.TERMINATION: "every trial ended with one leader",
@@ -64,34 +64,66 @@ def list_findings(book: Results) -> list[Finding]:
 
 
 def _describe_messages(book: Results) -> Iterator[str]:
-    """Give the range of the mean messages in a first election, or else under a fault."""
+    """Give the range of the mean messages in a first election, or else under a fault.
 
-    def order(section: Section) -> tuple[bool, bool]:
-        is_silent = not any(cell.length for cell in _list_counts(section).values())
-        return is_silent, section.is_brief
-
+    That of all messages follows if it has other algorithms at its ends. On an overlay it stands
+    alone, since a message there may cross many links.
+    """
     overview = make_overview(book)
     assert overview is not None
-    sheet = overview.sheet
-    counted = [it for it in (*sheet.leading, *sheet.sections) if _list_counts(it)]
-    counted = [it for it in counted if not it.conditions.spec.only_watches]
-    if not counted:
+    section = _choose_counted(overview)
+    if section is None:
         return
-    conditions = min(counted, key=order).conditions
-    # Algorithms differ most in large clusters, but the range must not lose one that stopped early
-    sizes = [it for it in list_sections(book.main) if it.conditions == conditions]
-    section = max(sizes, key=lambda it: (len(_list_counts(it)), it.n))
-    counts = _list_counts(section)
-    labels = {name: sheet.label(name) for name in overview.names}
-    labels |= {name: sheet.label(name) for name in counts}
-    text = f"{_format_ends(labels, counts)} among {pluralize(section.n, 'node')}"
-    if any(cell.omitted for cell in section.show(MESSAGES).values()):
-        text += f", {MESSAGES.omission}"
-    for clause in _describe_left_out(labels, section.show(MESSAGES)):
+    counts = _list_counts(section, MESSAGES)
+    totals = _list_counts(section, ALL_MESSAGES)
+    labels = {name: overview.sheet.label(name) for name in (*overview.names, *counts, *totals)}
+    among = f"among {pluralize(section.n, 'node')}"
+    has_overlay = _has_overlay(book.main, section)
+    if totals and (has_overlay or not counts):
+        measure = ALL_MESSAGES
+        counts = totals
+        per_link = ", each once for every link that it crosses" if has_overlay else ""
+        text = f"{_format_ends(labels, totals)} {among}, {WITH_HEARTBEATS}{per_link}"
+    else:
+        measure = MESSAGES
+        text = f"{_format_ends(labels, counts)} {among}"
+        if any(cell.omitted for cell in section.show(MESSAGES).values()):
+            text += f", {MESSAGES.omission}"
+    for clause in _describe_left_out(labels, section.show(measure)):
         text += f"; {clause}"
     if others := [label for name, label in labels.items() if name not in counts]:
         text += f"; no count for {name_some(others)}"
+    # One without a total, as when its trials had no outage, must not pass for another ranking
+    ranked = {name: cell for name, cell in counts.items() if name in totals}
+    if [*_find_ends(totals).values()] != [*_find_ends(ranked).values()]:
+        text += f"; {WITH_HEARTBEATS}, {_format_ends(labels, totals)}"
     yield f"{capitalize_title(section.title)}: {text}."
+
+
+def _choose_counted(overview: Overview) -> Section | None:
+    """Return the section whose messages the opening lines give, if any has a count."""
+
+    def order(section: Section) -> tuple[bool, bool]:
+        is_silent = not any(cell.length for cell in _list_counts(section, MESSAGES).values())
+        return is_silent, section.is_brief
+
+    def count(section: Section) -> int:
+        """Count the algorithms that have either measure."""
+        return len(_list_counts(section, MESSAGES) | _list_counts(section, ALL_MESSAGES))
+
+    sheet = overview.sheet
+    counted = [it for it in (*sheet.leading, *sheet.sections) if MESSAGES in it.costs and count(it)]
+    if not counted:
+        return None
+    conditions = min(counted, key=order).conditions
+    # Algorithms differ most in large clusters, but the range must not lose one that stopped early
+    sizes = [it for it in list_sections(overview.book.main) if it.conditions == conditions]
+    return max(sizes, key=lambda it: (count(it), it.n))
+
+
+def _has_overlay(results: Results, section: Section) -> bool:
+    overlays = results.trials["overlay"].to_numpy()
+    return any(overlays[results.cell_rows[key][0]] for key in section.keys)
 
 
 def _describe_idle_traffic(book: Results) -> Iterator[str]:
@@ -101,7 +133,7 @@ def _describe_idle_traffic(book: Results) -> Iterator[str]:
     if overview.is_digest or not overview.idle:
         return
     section = overview.idle[0]
-    cells = measure_traffic(book.main, section)
+    cells = section.show(IDLE_MESSAGES)
     labels = {name: overview.sheet.label(name) for name in cells}
     rates = {name: PatternCell(it.text, it.value) for name, it in cells.items() if it.has_value}
     clauses = []
@@ -125,9 +157,9 @@ def _describe_left_out(labels: Mapping[str, str], cells: Column) -> Iterator[str
         yield f"this leaves out the failed trials of {name_some(shares)}"
 
 
-def _list_counts(section: Section) -> dict[str, PatternCell]:
-    """Return the mean messages of the algorithms that have one."""
-    cells = section.show(MESSAGES).items()
+def _list_counts(section: Section, measure: Measure) -> dict[str, PatternCell]:
+    """Return a mean count of messages of the algorithms that have one."""
+    cells = section.show(measure).items()
     return {name: measure_cost(cell) for name, cell in cells if cell.has_value}
 
 
@@ -232,12 +264,17 @@ def _format_ends(
     labels: Mapping[str, str], cells: Mapping[str, PatternCell], unit: str = ""
 ) -> str:
     """Format the smallest and the largest value of some cells, each with its algorithms."""
-    ascending = sorted(cells.values(), key=lambda cell: cell.length or 0.0)
     ends = []
-    for text in dict.fromkeys([ascending[0].text, ascending[-1].text]):
-        who = name_some([labels[name] for name, cell in cells.items() if cell.text == text])
-        ends.append(f"{text}{unit} ({who})")
+    for text, names in _find_ends(cells).items():
+        ends.append(f"{text}{unit} ({name_some([labels[name] for name in names])})")
     return " to ".join(ends)
+
+
+def _find_ends(cells: Mapping[str, PatternCell]) -> dict[str, list[str]]:
+    """Return the algorithms with the smallest and with the largest value, by its text."""
+    ascending = sorted(cells.values(), key=lambda cell: cell.length or 0.0)
+    texts = [cell.text for cell in (*ascending[:1], *ascending[-1:])]
+    return {text: [name for name in cells if cells[name].text == text] for text in texts}
 
 
 def _list_marked(pattern: Pattern, row: Property) -> list[str]:

@@ -4,12 +4,11 @@ from collections.abc import Iterator
 
 from bench.report.data.measures import IDLE_MESSAGES
 from bench.report.data.results import Results
-from bench.report.data.statistic import MEDIAN
-from bench.report.table.cells import Cell, list_cells
+from bench.report.table.cells import Cell
 from bench.report.table.entries import NO_VALUE, Entries, format_tooltip, note_symptoms
 from bench.report.table.grids import Entry
 from bench.report.table.pattern_cells import is_fault
-from bench.report.table.sections import Column, Section, list_sections
+from bench.report.table.sections import Section, list_sections
 from bench.trial.failure_detector import read_detector_parameters
 from bench.trial.format_names_and_units import format_setting
 from bench.trial.parameter_units import is_duration, split_parameters
@@ -23,15 +22,9 @@ def list_idle_sections(results: Results) -> list[Section]:
     return sorted(sections, key=lambda it: len(it.conditions.spec.link_faults))
 
 
-def measure_traffic(results: Results, section: Section) -> Column:
-    """Return the messages per second of each algorithm of a section."""
-    cells = list_cells(results, IDLE_MESSAGES, MEDIAN)
-    return {key.algorithm: cells[key] for key in section.keys}
-
-
 def list_traffic(results: Results, section: Section) -> Entries:
     """Return the messages per second of each algorithm, or why there are none."""
-    cells = measure_traffic(results, section)
+    cells = section.show(IDLE_MESSAGES)
     return note_symptoms(
         {name: _format_rate(cell) for name, cell in cells.items()}, section.endings
     )
@@ -48,7 +41,7 @@ def _format_rate(cell: Cell) -> Entry:
 
 def explain_delta(results: Results, section: Section) -> Iterator[str]:
     """Yield how to trade the traffic for downtime, if δ sets all heartbeats and timeouts."""
-    has_rates = all(cell.has_value for cell in measure_traffic(results, section).values())
+    has_rates = all(cell.has_value for cell in section.show(IDLE_MESSAGES).values())
     if is_fault(section.conditions.spec) or not has_rates:
         return
     trials = results.trials

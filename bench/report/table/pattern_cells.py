@@ -10,7 +10,7 @@ from enum import Enum
 from typing import NamedTuple
 
 from bench.report.data.classification import TWO_LEADERS, UNELECTED, UNSTABLE
-from bench.report.data.measures import MESSAGES, Caveat, Measure
+from bench.report.data.measures import IDLE_MESSAGES, MESSAGES, Caveat, Measure
 from bench.report.table.cells import Cell
 from bench.report.table.outcomes import TO_THE_END, Ending, Symptom
 from bench.report.table.sections import Section
@@ -89,6 +89,7 @@ UNTESTED = PatternCell(NOT_TESTED, is_tested=False)
 NOT_RUN = PatternCell("not run", is_tested=False)
 NOT_TIMED = PatternCell("not timed")  # older rows have a time only if a successor took office
 NO_MEAN = PatternCell("no mean")
+NO_RATE = PatternCell("no rate")
 NO_FAULT = PatternCell("no fault", is_tested=False)
 
 
@@ -104,7 +105,7 @@ def measure_section(section: Section, time: Measure) -> Cells:
         cells[Property.FAULT_TOLERANCE][name] = downtime
         cells[Property.UNIQUENESS][name] = measure_uniqueness(messages.ending)
         cells[Property.TERMINATION][name] = measure_termination(messages.ending)
-        cells[Property.COST][name] = measure_cost(messages)
+        cells[Property.COST][name] = measure_cost(section.show(section.costs[0])[name])
     return cells
 
 
@@ -179,7 +180,10 @@ def measure_termination(ending: Ending) -> PatternCell:
 
 
 def measure_cost(messages: Cell) -> PatternCell:
-    """Return the mean messages, or why there are none."""
+    """Return the mean messages or those of a second, or why there are none."""
+    if messages.measure is IDLE_MESSAGES and messages.ending.trials:
+        # It has no bar, since the others of its row have another unit
+        return PatternCell(f"{messages.text} a second") if messages.has_value else NO_RATE
     if messages.has_value:
         return PatternCell(messages.text, messages.value)
     if messages.caveat is Caveat.PERIODIC:

@@ -14,8 +14,10 @@ from typing import NamedTuple
 from bench.report.data.conditions import Conditions, Stage, choose_plainest
 from bench.report.data.grouping import CellKey
 from bench.report.data.measures import (
+    ALL_MESSAGES,
     DOWNTIME,
     FAILOVER,
+    IDLE_MESSAGES,
     LATENCY,
     MESSAGES,
     Caveat,
@@ -44,14 +46,19 @@ class Section(NamedTuple):
     is_scored: bool  # whether it is a first election or a leader crash, and not a failure pattern
     has_downtime: bool  # older runs lack it
     keys: list[CellKey]  # of its cells
-    mean_messages: Column
+    means: dict[Measure, Column]  # of the counts of messages
 
     def show(self, measure: Measure) -> Column:
         """Return the cells of the page: the mean of the messages, or any other median.
 
         Counts come in steps, such as Raft's 18, 25 and 32, so their median jumps between runs.
         """
-        return self.mean_messages if measure is MESSAGES else self.columns[measure]
+        return self.means.get(measure) or self.columns[measure]
+
+    @property
+    def costs(self) -> list[Measure]:
+        """Return its measures of traffic. An idle cluster's messages are of its first election."""
+        return [IDLE_MESSAGES] if self.conditions.spec.only_watches else [MESSAGES, ALL_MESSAGES]
 
     @property
     def endings(self) -> dict[str, Ending]:
@@ -120,7 +127,7 @@ class Section(NamedTuple):
     def is_brief(self) -> bool:
         """Return whether its fault ends before the timeout by which some algorithm would notice."""
         duration = self.conditions.spec.longest_fault_s
-        return any(duration < cell.detection.timeout_s for cell in self.mean_messages.values())
+        return any(duration < cell.detection.timeout_s for cell in self.show(MESSAGES).values())
 
     def has_values(self, measure: Measure) -> bool:
         return any(cell.quantity for cell in self.columns[measure].values())
@@ -168,17 +175,22 @@ def list_sections(results: Results) -> list[Section]:
     for key in sorted(results.cell_rows, key=lambda it: (it.n, order.index(it.algorithm))):
         keys[key.fault][int(key.n)].append(key)
 
-    measures = list_measures(results)
+    measures = [*list_measures(results), IDLE_MESSAGES]
     sections = []
     for conditions in listed:
         is_scored = conditions in scored
         for n, own in keys[conditions.name].items():
             columns = {it: _make_column(results, own, it, conditions, is_scored) for it in measures}
-            means = {key.algorithm: list_cells(results, MESSAGES, MEAN)[key] for key in own}
+            means = {it: _list_means(results, own, it) for it in (MESSAGES, ALL_MESSAGES)}
             sections.append(
                 Section(conditions, n, columns, is_scored, results.has_downtime, own, means)
             )
     return sections
+
+
+def _list_means(results: Results, keys: list[CellKey], measure: Measure) -> Column:
+    cells = list_cells(results, measure, MEAN)
+    return {key.algorithm: cells[key] for key in keys}
 
 
 def _make_column(

@@ -16,10 +16,17 @@ from bench.report.data.axes import Value, find_axes
 from bench.report.data.classification import TWO_LEADERS
 from bench.report.data.figure_subsets import name_settings
 from bench.report.data.grouping import CellKey
-from bench.report.data.measures import DOWNTIME, FAILOVER, IDLE_MESSAGES, LATENCY, MESSAGES, Caveat
+from bench.report.data.measures import (
+    ALL_MESSAGES,
+    DOWNTIME,
+    FAILOVER,
+    IDLE_MESSAGES,
+    LATENCY,
+    MESSAGES,
+    Caveat,
+)
 from bench.report.data.results import Results
-from bench.report.data.statistic import MEDIAN
-from bench.report.table.cells import Cell, list_cells
+from bench.report.table.cells import Cell
 from bench.report.table.outcomes import MEANINGS, Ending, Outcome, Symptom
 from bench.report.table.sections import Section, list_sections
 from bench.report.text.summary_edits import describe_edit, parse_sheet, read_sheet
@@ -77,7 +84,6 @@ def _list_records(part: Results) -> Iterator[Record]:
     if part.trials.empty:
         return
     patterns = _name_patterns(part)
-    rates = list_cells(part, IDLE_MESSAGES, MEDIAN)
     # The parts of the page in their order, with the plotted cells first
     for section in sorted(list_sections(part), key=lambda it: it.key[0] not in part.main.faults):
         for key in section.keys:
@@ -86,7 +92,7 @@ def _list_records(part: Results) -> Iterator[Record]:
                 **dict(zip(KEY, names, strict=True)),
                 **_read_measures(section, key.algorithm),
                 **_read_failures(section.endings[key.algorithm]),
-                "idle_messages_s": _scale(rates[key]),
+                "idle_messages_s": _scale(section.show(IDLE_MESSAGES)[key.algorithm]),
                 "note": "; ".join(_explain(section, key.algorithm)),
                 **_read_conditions(part, key),
             }
@@ -103,6 +109,7 @@ def _read_measures(section: Section, name: str) -> Record:
     plotted = LATENCY if section.conditions.is_first else section.time
     return {
         "mean_messages": _scale(section.show(MESSAGES)[name]),
+        "all_messages": _scale(section.show(ALL_MESSAGES)[name]),
         "time_ms": _scale(section.show(plotted)[name]),
         "election_latency_ms": _scale(section.show(LATENCY)[name]),
         "downtime_ms": _scale(section.show(DOWNTIME)[name]),

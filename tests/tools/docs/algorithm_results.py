@@ -176,7 +176,7 @@ def format_headline() -> str:
     downtimes = crash.columns[DOWNTIME]
     detection = [crash.columns[DETECTION][name].value / cell.value for name, cell in downtimes.items()]
     assert min(detection) > 0.5
-    messages, time = every.mean_messages, every.columns[LATENCY]
+    messages, time = every.show(MESSAGES), every.columns[LATENCY]
     return (
         "- **Without a quorum, a partition means split brain.** All five textbook algorithms elect a second leader, "
         f"even if the first keeps its majority: for up to {format_time(longest)} of a partition of 1 s "
