@@ -1,7 +1,6 @@
 """Give the nodes of a trial their clocks, and release the nodes when the trial is over."""
 
 from collections.abc import Callable, Mapping
-from contextlib import ExitStack
 
 from algorithms.model import Node, Position
 from algorithms.node_clock import NodeClock
@@ -35,7 +34,7 @@ class NodeRuntime:
             else:
                 self.own_clocks[position] = NodeClock(delta_ns, start)
         self.release_hook = find_release_hook(scenario.node_class)
-        self.unreleased = ExitStack()
+        self.unreleased: list[Node] = []
 
     def clock_of(self, position: Position) -> NodeClock:
         return self.own_clocks.get(position, self.clock)
@@ -48,13 +47,13 @@ class NodeRuntime:
 
     def keep(self, node: Node) -> Node:
         """Hold a node until `release`, even if it crashes: collecting it could run its code."""
-        assert self.release_hook is not None
-        self.unreleased.callback(self.release_hook, node)
+        self.unreleased.append(node)
         return node
 
     def release(self) -> None:
         """Release each node that has not been released yet."""
-        self.unreleased.close()
+        while self.release_hook and self.unreleased:
+            self.release_hook(self.unreleased.pop())
 
 
 def find_release_hook(node_class: type[Node]) -> Callable[[Node], None] | None:
@@ -62,6 +61,8 @@ def find_release_hook(node_class: type[Node]) -> Callable[[Node], None] | None:
 
     The hook is not public, so a user's method of that name is a helper, and no engine calls it.
     """
+    if node_class._release is Node._release:  # the usual case, and each trial asks
+        return None
     methods = [vars(base).get("_release") for base in node_class.__mro__]
     hook = next(it for it in methods if package_of(getattr(it, "__module__", "")) in OURS)
     return None if hook is Node._release else hook
