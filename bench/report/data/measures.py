@@ -186,7 +186,7 @@ ALL_MESSAGES = Measure(
     "A message that takes a path of a graph counts once for each link.",
     # Omega's first leader serves as soon as real processes have started, which is no outage
     compute=lambda trials: trials["all_messages"].where(
-        (trials["all_messages"] > 0) | (trials["downtime_s"] >= MIN_DISPLAYED_TIME_S)
+        (trials["messages"] > 0) | (trials["downtime_s"] >= MIN_DISPLAYED_TIME_S)
     ),
 )
 FAILOVER = Measure(

@@ -242,5 +242,5 @@ def describe_overlays(results: Results) -> str:
     runs = (
         "they run as overlays" if overlays["algorithm"].nunique() > 1 else "it runs as an overlay"
     )
-    rule = "a message takes the shortest path, and counts once"
+    rule = "a message takes the shortest path, and only “all messages” counts each of its links"
     return f"{', '.join(needs)}, so {runs}: {rule}"

@@ -78,7 +78,7 @@ def _describe_messages(book: Results) -> Iterator[str]:
     totals = _list_counts(section, ALL_MESSAGES)
     labels = {name: overview.sheet.label(name) for name in (*overview.names, *counts, *totals)}
     among = f"among {pluralize(section.n, 'node')}"
-    has_overlay = _has_overlay(book.main, section)
+    has_overlay = section.has_overlay(book.main)
     if totals and (has_overlay or not counts):
         measure = ALL_MESSAGES
         counts = totals
@@ -119,11 +119,6 @@ def _choose_counted(overview: Overview) -> Section | None:
     # Algorithms differ most in large clusters, but the range must not lose one that stopped early
     sizes = [it for it in list_sections(overview.book.main) if it.conditions == conditions]
     return max(sizes, key=lambda it: (count(it), it.n))
-
-
-def _has_overlay(results: Results, section: Section) -> bool:
-    overlays = results.trials["overlay"].to_numpy()
-    return any(overlays[results.cell_rows[key][0]] for key in section.keys)
 
 
 def _describe_idle_traffic(book: Results) -> Iterator[str]:

@@ -129,6 +129,11 @@ class Section(NamedTuple):
         duration = self.conditions.spec.longest_fault_s
         return any(duration < cell.detection.timeout_s for cell in self.show(MESSAGES).values())
 
+    def has_overlay(self, results: Results) -> bool:
+        """Return whether some of its algorithms ran as an overlay, in the run that it is of."""
+        overlays = results.trials["overlay"].to_numpy()
+        return any(overlays[results.cell_rows[key][0]] for key in self.keys)
+
     def has_values(self, measure: Measure) -> bool:
         return any(cell.quantity for cell in self.columns[measure].values())
 

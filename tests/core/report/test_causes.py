@@ -84,12 +84,15 @@ def test_the_kinds_add_up_to_the_mean_and_the_suspicions_follow(bench):
     assert read_rows(first)["Ring"] == "50 = 25 Election + 25 Coordinator"
     trials = bench.trials.query("n == 5 and fault_spec == 'leader-crash' and engine == 'processes'")
     raft = trials[trials.algorithm == "raft"]
-    assert sum(it.get_width() for it in read_blocks(crash, "Raft")) == pytest.approx(raft.messages.mean())
+    assert sum(it.get_width() for it in read_blocks(crash, "Raft")) == pytest.approx(raft.all_messages.mean())
     kinds = bench.kinds[bench.kinds.trial.isin(trials[trials.algorithm == "ring"].trial)]
     suspicions = kinds.loc[kinds.kind == "Suspicion", "count"].mean()
-    assert read_rows(crash)["Ring"].endswith(f"and {suspicions:.3g} suspicions")
-    assert read_blocks(crash, "Ring")[-1].get_width() == pytest.approx(suspicions)
-    assert read_rows(crash)["Raft"].endswith("no suspicions")
+    ring = trials[trials.algorithm == "ring"]
+    total = ring.all_messages.mean()
+    assert read_rows(crash)["Ring"].endswith(f"and {suspicions:.3g} suspicions; all messages: {total:.3g}")
+    *_, grey, rest = (it.get_width() for it in read_blocks(crash, "Ring"))
+    assert (grey, rest) == pytest.approx((suspicions, total - ring.messages.mean() - suspicions))
+    assert "no suspicions" in read_rows(crash)["Raft"]
 
 
 def test_the_fold_shows_the_other_paths_and_names_those_that_repeat_the_crash(bench):

@@ -39,6 +39,11 @@ def test_the_opening_line_counts_an_election_by_heartbeats(tmp_path):
     assert say(tmp_path / "alone", rows[:1])["Messages"].endswith(f": 80 (Omega) among 8 nodes, {FURTHER}.")
 
 
+def test_the_instant_in_which_real_processes_start_is_no_outage(tmp_path):
+    rows = trials(["omega", "bully"], messages=[0, 24], all_messages=[12, 24], **served(0.0001))
+    assert say(tmp_path, rows)["Messages"].endswith(": 24 (Bully) among 8 nodes; no count for Omega.")
+
+
 def test_on_an_overlay_the_opening_line_ranks_by_links_alone(tmp_path):
     given = {"topology": "ring", "overlay": ["complete", ""], "messages": [255, 256], **served(0.1)}
     said = say(tmp_path, trials(["bully", "flood_max"], all_messages=[1088, 256], **given))["Messages"]
