@@ -21,6 +21,11 @@ Key = tuple[int, tuple[Position, ...]]
 NEXT: Port = 0  # a ring's link to the neighbour in the direction of travel
 PREVIOUS: Port = 1  # a ring's link to the other neighbour
 
+# The timers that the suite sets for an asyncio program. They are in no count
+REPEAT_TIMER = "(repeat)"  # of a `Segment` that may be lost
+STATUS_TIMER = "(status)"  # at which the program is asked for its leader
+SUITE_TIMERS = (REPEAT_TIMER, STATUS_TIMER)  # a number may follow the name
+
 
 class Message(msgspec.Struct, frozen=True, gc=False, array_like=True, tag=True):
     """A message between nodes. Make one subclass for each kind, and name it as in the paper."""
@@ -92,9 +97,20 @@ class Save(msgspec.Struct, gc=False):
     record: Message
 
 
+MAX_NOTES = 5  # of a trial
+NOTE_SEPARATOR = " | "  # between them in a row
+
+
+@final
+class Note(msgspec.Struct, gc=False):
+    """Tell the user something about an asyncio program that does not fail the trial."""
+
+    text: str
+
+
 # An engine applies effects in the order in which they were recorded. It handles each type and ends
 # with `assert_never`, so that mypy lists what a new one needs.
-Effect = Send | SetTimer | CancelTimer | Elect | Save
+Effect = Send | SetTimer | CancelTimer | Elect | Save | Note
 
 
 # Real processes pack a leader and a term into machine words and turn a delay into nanoseconds; the

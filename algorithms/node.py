@@ -137,6 +137,9 @@ class Node:
     parameters: ClassVar[Mapping[str, Parameter]] = {}
     _handlers: ClassVar[dict[type[Message], Callable[[Any, Port, Any], None]]] = {}
 
+    # For engines: a timer that they fire when a pause ends, if the node needs to know
+    _timer_after_pause: ClassVar[str] = ""
+
     # For engines: the factory of `rng`, and a decorator for the methods that send
     chance: ClassVar[Callable[[str], random.Random]] = random.Random
     around: ClassVar[Callable[[Callable[..., None]], Callable[..., None]] | None] = None

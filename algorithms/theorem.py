@@ -48,6 +48,17 @@ class Pulse(msgspec.Struct, frozen=True):
         """Return whether `messages` was given; the default is never held against an algorithm."""
         return self.messages is not _leader_heartbeats
 
+    def unit_s(self, delta_s: float) -> float:
+        """Return the seconds for which a 1 stands in its times."""
+        return delta_s
+
+
+class PulseInSeconds(Pulse, frozen=True):
+    """The heartbeats of a program whose times are seconds, whatever delta is."""
+
+    def unit_s(self, delta_s: float) -> float:
+        return 1.0
+
 
 # The words of a model, as types so that mypy finds a misspelling
 Topology = Literal["unidirectional ring", "bidirectional ring", "complete", "tree", "any"]

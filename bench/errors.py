@@ -24,6 +24,10 @@ class ReadsClockError(BadInputError):
     """The model checker cannot go on, because a node reads `self.now`."""
 
 
+class UnsupportedProgramError(BadInputError):
+    """An asyncio program or its adapter does something that no trial could get past."""
+
+
 class LoadError(ElectionBenchError, ValueError):
     """A file that the user named is missing or cannot be loaded."""
 

@@ -123,7 +123,7 @@ def read_names(algorithms: str | None) -> tuple[str, ...]:
     added = load_added()
     if added.problems:
         raise BadInputError(added.problems[0])
-    return (*ALGORITHMS, *added.names)
+    return (*ALGORITHMS, *load_algorithms(added.names))
 
 
 def check_combination(options: Options) -> None:

@@ -12,7 +12,7 @@ from algorithms.model import Node
 from bench._support.host.platforms import HAS_FORK, IS_LINUX
 from bench.engines.base.interface import Engine, Settings
 from bench.errors import BadInputError
-from bench.trial.resolve import is_users_code
+from bench.trial.resolve import is_users_code, runs_asyncio
 from bench.trial.scenario import find_algorithm, load_class
 
 ENGINES = {
@@ -82,7 +82,7 @@ def check_local(settings: Settings) -> None:
 
 
 def load_algorithms(names: Iterable[str]) -> dict[str, type[Node]]:
-    """Load the node class of each algorithm."""
+    """Load the node class of each algorithm, for a command that chooses its own faults."""
     found = {}
     for name in names:
         try:
@@ -95,4 +95,7 @@ def load_algorithms(names: Iterable[str]) -> dict[str, type[Node]]:
             else:
                 reason = str(error)
             raise BadInputError(f"--algorithms: {reason}") from None
+        if runs_asyncio(found[name]):
+            # Their faults and timeouts are multiples of δ, and a program's times are seconds
+            raise BadInputError(f"{name} is an asyncio program; measure it with run and compare")
     return found

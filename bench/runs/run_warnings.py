@@ -4,9 +4,12 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
 import bench.services as services
+from algorithms.effects import NOTE_SEPARATOR
 from bench._support.plural import pluralize
+from bench.engines.base.handler_errors import identify_error
 from bench.engines.base.interface import Planned
 from bench.engines.simulate.nontermination import diagnose_nontermination
+from bench.engines.simulate.slow_links import explain_slow_links
 from bench.runs.storage.manifest import Excluded
 from bench.trial.detector_choice import MAX_DIRECT_NODES, hits_single_links
 from bench.trial.execution_record import StopReason, TrialVerdict
@@ -37,6 +40,8 @@ def explain_horizon(row: Row, scenario: Scenario) -> str | None:
         return f"{row.algorithm}, n={row.n}, {row.fault}: no quorum: {why}"
     if row.withheld:
         return f"{row.algorithm}, n={row.n}, {row.fault}: {explain_withheld(row.withheld)}"
+    if not row.is_elected and (hint := explain_slow_links(scenario)):
+        return f"{row.algorithm}, n={row.n}, {row.fault}: {hint}"
     if row.is_deadlock:
         return f"{row.algorithm}, n={row.n}, {row.fault}: {DEADLOCK}"
     if row.stop != StopReason.HORIZON:
@@ -160,6 +165,8 @@ class RunWarnings:
         self.direct = set[tuple[str, int]]()
         self.overloaded = list[Trial]()
         self.beyond_limit = defaultdict[str, list[Trial]](list)  # by algorithm
+        # The first of all equal notes of an asyncio program
+        self.program_notes = dict[tuple[str, ...], str]()
 
     def note(self, planned: Planned, row: Row) -> None:
         """Note a trial that has just ended."""
@@ -167,6 +174,9 @@ class RunWarnings:
             self.untested[f"{row.algorithm}, {row.fault}", reason] += 1
         if not isinstance(row, Trial):
             return
+        for text in filter(None, row.notes.split(NOTE_SEPARATOR)):
+            said = f"{row.algorithm}, trial {row.trial}: {text}"
+            self.program_notes.setdefault((row.algorithm, *identify_error(text)), said)
         if row.is_overloaded:
             self.overloaded.append(row)
         elif row.is_beyond_limit:
@@ -192,6 +202,7 @@ class RunWarnings:
 
     def messages(self, is_brief: bool = False) -> Iterator[str]:
         """Yield each warning as one line. A brief run has a lost quorum in its table instead."""
+        yield from list(self.program_notes.values())[:MAX_EXPLAINED]
         if self.overloaded:
             yield explain_overload(self.overloaded)
         yield from map(explain_limit, self.beyond_limit.values())

@@ -214,7 +214,8 @@ def run_one(options: Mapping[str, Any], profile: str = "") -> tuple[Log, bool]:
     settings = settle_clocks(single_trial_settings(options, profile), options)
     row, log = get_engine(settings.engine).record(settings)
     log.states = replay_states(log)
-    for reason in (explain_horizon(row, log.scenario), row.error):
+    notes = row.notes if isinstance(row, Trial) else ""
+    for reason in (explain_horizon(row, log.scenario), row.error, notes):
         if reason:
             print_note(reason)
     explain_if_broken(row)

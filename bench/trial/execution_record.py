@@ -87,7 +87,7 @@ class StopReason(StoredWord):
     HORIZON = "horizon"  # the time limit was reached
     ERROR = "error"  # a node raised an exception, or a server failed
     KILLED = "killed"  # by the machine, from outside, or at a limit of the suite
-    HANGS = "hangs"  # a handler does not return, which ends the command
+    FATAL = "fatal"  # a node had one of the `FATAL_ERRORS`, which end the command
     DUE = "due"  # the deadline of a wait was reached
     SELF_CRASHED = "self-crashed"  # a node killed itself at its crash point
 
@@ -444,6 +444,7 @@ class Execution(msgspec.Struct, kw_only=True):
     end: int = 0  # the last event
     stop: StopReason = StopReason.QUIESCENT
     error: str = ""  # the exception that a node raised
+    notes: list[str] = []  # the text of each `Note`
     sent: dict[type[Message], int] = {}  # messages by kind, including those of the detector
     bytes: dict[type[Message], int] = {}  # the same, encoded
     outage_traffic: OutageTraffic | None = None  # None if a log has gaps

@@ -19,7 +19,12 @@ from bench._support.host.platforms import HAS_FORK, NEEDS_FORK
 from bench.errors import LoadError
 from bench.trial.inherited_claims import inherit_claims
 from bench.trial.loader.added_files import find_added_file, list_added_files
-from bench.trial.loader.infer_class_name import has_directory, list_algorithm_classes, split_name
+from bench.trial.loader.infer_class_name import (
+    HOW_TO_WRITE,
+    explain_classless,
+    has_directory,
+    split_name,
+)
 from bench.trial.loader.origin import Origin, find_origin, is_built_in, origins
 from bench.trial.loader.user_classes import check_source, forget_changed, load_class
 from bench.trial.properties import check_column
@@ -49,6 +54,11 @@ def is_program(name: str) -> bool:
     return has_directory(name) and not its_class and not name.endswith(".toml")
 
 
+def runs_asyncio(node_class: type[Node]) -> bool:
+    """Return whether a class runs the program of an `AsyncioNode`."""
+    return node_class.__module__ == "bench.trial.aio.node"  # without importing asyncio
+
+
 @cache
 def find_algorithm(name: str) -> type[Node]:
     """Return the class of an algorithm.
@@ -71,8 +81,7 @@ def find_algorithm(name: str) -> type[Node]:
     if ":" not in name or is_program(name):
         if name.endswith(".py"):
             check_source(name)
-            example, *_ = *list_algorithm_classes(name), "MyRing"
-            raise ValueError(f"{name} is a file; name its class, too, such as {name}:{example}")
+            raise ValueError(explain_classless(name))
         if is_program(name):
             raise ValueError(f"{name} is a program, and {NEEDS_FORK}; name a file.py:Class")
         unfit = explain_format(name)
@@ -163,7 +172,14 @@ def prepare_class(name: str) -> type[Node]:
     """Load a user's class, check it, and keep its nodes apart."""
     found = load_class(name)
     if not issubclass(found, Node):
-        raise ValueError(f"{name!r} is not an algorithm; write: class {found.__name__}(Node)")
+        raise ValueError(f"{name!r} is no subclass of Node; {HOW_TO_WRITE}")
+    if hasattr(found, "own_modules"):
+        from bench.trial.aio.adapter import AsyncioNode  # most runs need none
+        from bench.trial.aio.node import make_node_class
+
+        if issubclass(found, AsyncioNode):
+            # Each node has a machine of its own, so none of the guards below applies
+            return make_node_class(name, found)
     if not hasattr(found, "model"):
         raise ValueError(f"{name!r} declares no system model; add: model = Model(...)")
     from bench.trial.guards.detect_nondeterminism import check_determinism  # most runs need none

@@ -18,7 +18,7 @@ from typing import Any
 
 import bench._support.import_path as standard
 from bench._support.host.children import reset_sigchld
-from bench._support.host.guard import start_guard
+from bench._support.host.guard import SCRATCH_VARIABLE, start_guard
 from bench._support.host.limited_prints import output_of_children
 from bench._support.host.platforms import IS_LINUX
 from bench._support.host.python_command import python_command
@@ -74,7 +74,7 @@ class SpawnedProcess:
                 stdin=subprocess.PIPE,
                 stdout=output,
                 stderr=output,
-                env=os.environ | REPEATABLE | environment,
+                env=os.environ | REPEATABLE | environment | {SCRATCH_VARIABLE: self.guard.scratch},
                 process_group=self.guard.group,
                 **options,
             )

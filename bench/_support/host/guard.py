@@ -20,15 +20,19 @@ from bench._support.host.children import kill_child, kill_group, start_child
 from bench._support.host.platforms import HAS_FORK, IS_LINUX
 from bench._support.host.python_command import python_command
 
+SCRATCH_VARIABLE = "ELECTION_BENCH_SCRATCH"  # names the `scratch` of the guard of this process
+
 
 class Guard:
     """Guards one process and its descendants. This base class does nothing, as on Windows.
 
     Attributes:
         group: the process group in which the process must start, or None for ours.
+        scratch: a directory that the process may create, and that is removed when it ends.
     """
 
     group: int | None = None
+    scratch = ""
 
     def watch(self, pid: int) -> None:
         """Guard a process, before it starts any child."""
@@ -45,8 +49,12 @@ class ShellGuard(Guard, ABC):
 
     def __init__(self, command: str) -> None:
         reader, _lifelines[self] = os.pipe()
+        temporary = os.path.abspath(os.environ.get("TMPDIR") or "/tmp")
+        self.scratch = os.path.join(temporary, f"election-bench-{os.urandom(8).hex()}")
+        # Removed twice: `command` may kill this shell, and until then the process may still write
+        remove = f"rm -rf {shlex.quote(self.scratch)}"
         # The kernel sends SIGHUP to an orphaned group that has a paused member
-        shell = ["/bin/sh", "-c", f"trap '' HUP; read line; {command}"]
+        shell = ["/bin/sh", "-c", f"trap '' HUP; read line; {remove}; {command}; {remove}"]
         streams = [(os.POSIX_SPAWN_DUP2, reader, 0)]  # type: ignore[attr-defined, unused-ignore]
         self.pid = start_child(shell, os.environ, file_actions=streams, setpgroup=0)
         os.close(reader)
@@ -61,6 +69,10 @@ class ShellGuard(Guard, ABC):
             self.kill()
             kill_child(self.pid)
             os.close(_lifelines.pop(self))
+            if os.path.exists(self.scratch):
+                import shutil  # most runs need none
+
+                shutil.rmtree(self.scratch, ignore_errors=True)
 
 
 class MarkGuard(ShellGuard):
@@ -69,7 +81,7 @@ class MarkGuard(ShellGuard):
     def __init__(self) -> None:
         self.family = marks.make_family()
         command = python_command(marks.__name__, "kill_family", self.family)
-        super().__init__(f"exec {shlex.join(command)}")
+        super().__init__(shlex.join(command))
 
     def watch(self, pid: int) -> None:
         marks.set_mark(self.family, pid)
@@ -104,12 +116,23 @@ def guard_command() -> Iterator[None]:
         return
     with closing(MarkGuard()) as guard:
         guard.watch(os.getpid())
+        os.environ[SCRATCH_VARIABLE] = guard.scratch
         try:
             yield
         except SystemExit as end:
             if guard in _lifelines and marks.kill_family(guard.family):
                 exit_at_once(end)
             raise
+
+
+def make_scratch_directory() -> str:
+    """Create a temporary directory, which the guard of this process removes at the latest."""
+    import tempfile
+
+    scratch = os.environ.get(SCRATCH_VARIABLE) or None
+    if scratch:
+        os.makedirs(scratch, 0o700, exist_ok=True)
+    return tempfile.mkdtemp(prefix="node-", dir=scratch)
 
 
 def exit_at_once(end: SystemExit) -> NoReturn:

@@ -1,6 +1,7 @@
 """Time a process without its waits for a core, so that only a real hang looks like one."""
 
-import time
+# By name: the step of an asyncio node, which a signal may interrupt, replaces `time.monotonic`
+from time import monotonic
 
 from bench._support.host.core_waits import list_threads, read_core_waits
 
@@ -22,7 +23,7 @@ class Stopwatch:
     def __init__(self, pid: int) -> None:
         self.pid = pid
         self.seconds = 0.0
-        self.sampled = time.monotonic()
+        self.sampled = monotonic()
         self.waits: dict[int, int] | None = None
 
     def read(self, sharing: int = 1) -> float:
@@ -30,7 +31,7 @@ class Stopwatch:
 
         If the system does not tell the waits, assume that `sharing` processes share one core.
         """
-        passed = time.monotonic() - self.sampled
+        passed = monotonic() - self.sampled
         if passed < SAMPLE_EVERY:
             return self.seconds + passed
         self.sampled += passed

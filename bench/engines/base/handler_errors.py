@@ -12,13 +12,17 @@ from bench.errors import (
     BadInputError,
     HandlerTimeoutError,
     HarnessError,
+    UnsupportedProgramError,
 )
 from bench.trial.guards.handler_timeout import LOOK_EVERY, LOOKS
 from bench.trial.limits import LimitError
+from bench.trial.loader.tracebacks import find_user_line
 from bench.trial.loader.tracebacks import name_error as name_error
+from bench.trial.resolve import runs_asyncio
 from bench.trial.scenario import Scenario
 
 HANDLER_ERRORS = (Exception, SystemExit, HandlerTimeoutError)  # all that a handler may do wrong
+FATAL_ERRORS = (HandlerTimeoutError, UnsupportedProgramError)  # every trial would have them
 RAISED = re.compile(r" raised (\w+).*\(([^()]+, line \d+)\)$", re.DOTALL)
 NUMBER = re.compile(r"\d[\d,.]*")
 
@@ -31,11 +35,11 @@ def make_exception(
 ) -> AlgorithmError | BadInputError | HarnessError:
     """Return the exception that reports one of `HANDLER_ERRORS`.
 
-    A handler that never returns ends the command, because every trial would take as long. So does
-    a lack of memory, which hits whichever node happens to run.
+    One of `FATAL_ERRORS` ends the command. So does a lack of memory, which hits whichever node
+    happens to run.
     """
     text = format_handler_error(scenario, position, event, error)
-    if isinstance(error, HandlerTimeoutError):
+    if isinstance(error, FATAL_ERRORS):
         return BadInputError(text)
     if isinstance(error, MemoryError):
         return HarnessError(text)
@@ -48,6 +52,8 @@ def format_handler_error(
     """Describe an exception that an algorithm raised: at which node, event and line."""
     if isinstance(error, LimitError):
         return str(error)
+    if isinstance(error, UnsupportedProgramError):
+        return f"{scenario.algorithm}: {error}"
     module, line = find_line(scenario.node_class, error)
     if isinstance(error, MemoryError):
         trial = f"{scenario.algorithm} on {scenario.n:,} nodes"
@@ -89,6 +95,9 @@ def find_line(node_class: type[Node], error: BaseException) -> tuple[str, str]:
     """
     from traceback import walk_tb  # nodes need it only then
 
+    if runs_asyncio(node_class):
+        place = find_user_line(error)
+        return "", f" ({place})" if place else ""
     module = ""
     line = ""
     for frame, number in walk_tb(error.__traceback__):

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import NamedTuple, assert_never
 
+from algorithms.effects import Note
 from algorithms.model import (
     CancelTimer,
     Effect,
@@ -280,6 +281,8 @@ class StateReplayer:
                 timers[effect.name] = 0
             case Save():
                 self.saved[event.node] = effect.record
+            case Note():
+                pass
             case _:
                 assert_never(effect)
 

@@ -29,7 +29,7 @@ from bench.trial.network.partial_connectivity import PATTERNS
 from bench.trial.network.topology import choose_graph, get_graph, is_overlay
 from bench.trial.parameter_units import resolve_units
 from bench.trial.properties import choose_values
-from bench.trial.resolve import parse_parameters
+from bench.trial.resolve import parse_parameters, runs_asyncio
 from bench.trial.scenario import find_algorithm
 
 MAX_GRAPH_NODES = 1_000_000  # a graph takes 500 bytes per node
@@ -281,6 +281,8 @@ def undetectable_crash_reason(node_class: type[Node]) -> str | None:
 
 def uses_stable_storage(node_class: type[Node]) -> bool:
     """Return whether an algorithm may write to stable storage: a method mentions `save`."""
+    if runs_asyncio(node_class):
+        return bool(vars(node_class)["_uses_directory"])
     for its_class in node_class.__mro__:
         if its_class is Node:
             break

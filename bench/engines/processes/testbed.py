@@ -63,14 +63,14 @@ def choose_warm_up(scenario: Scenario) -> Scenario | None:
 def observe_undisturbed(first: Observation, again: Callable[[], Observation]) -> Observation:
     """Return a trial's observation, or that of a repetition if the `first` was disturbed.
 
-    That is so if something outside the suite kills a node or suspends the run. A handler that does
-    not return raises BadInputError, since every other trial would hang too.
+    That is so if something outside the suite kills a node or suspends the run. A fatal error, such
+    as a handler that does not return, raises BadInputError, since every other trial would have it.
     """
     observation = first
     for _ in range(MAX_ATTEMPTS - 1):
         would_recur = observation.error.startswith((MACHINE_OVERLOADED, BEYOND_LIMIT))
         if observation.stop == StopReason.KILLED and not would_recur:
             observation = again()
-    if observation.stop == StopReason.HANGS:
+    if observation.stop == StopReason.FATAL:
         raise BadInputError(observation.error)
     return observation

@@ -2,8 +2,8 @@
 
 Public are the names in `__all__`: `run`, `read`, `plot`, `table`, `figures`, `draw`, `try_service`
 and `benchmark_election` with their results, the model in which algorithms are written, `Raft` as a
-base for its variants, the base classes of adapters for real systems, and the errors. All modules
-below this package or `bench` are internal.
+base for its variants, `AsyncioNode`, the base classes of adapters for real systems, and the errors.
+All modules below this package or `bench` are internal.
 
 An installation has `bench` and `algorithms` below this package, and importing it makes them
 importable by those names. Another `algorithms` keeps working; import your own `bench` first.
@@ -56,6 +56,7 @@ if TYPE_CHECKING:
     from bench.report.data.results import Results
     from bench.services.model import Adapter, ClockedRecipe, Recipe, Server, System
     from bench.services.probe.result import Tried, TriedFault
+    from bench.trial.aio.adapter import AsyncioNode
 
 BadInput = BadInputError  # the manual shows both names
 
@@ -66,6 +67,7 @@ LAZY = {
         ("benchmark_election", "draw", "figures", "plot", "read", "run", "table", "try_service"),
         "bench.api",
     ),
+    "AsyncioNode": "bench.trial.aio.adapter",
     "Raft": "algorithms.quorum.raft",
     "Results": "bench.report.data.results",
     **dict.fromkeys(("Tried", "TriedFault"), "bench.services.probe.result"),
@@ -82,6 +84,7 @@ __all__ = [
     "AlgorithmError",
     "Announcement",
     "Arrangement",
+    "AsyncioNode",
     "BadInput",
     "BadInputError",
     "Bounds",

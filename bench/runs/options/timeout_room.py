@@ -121,7 +121,8 @@ def read_timeout(node_class: type[Node], texts: Mapping[str, str], delta: float 
     of_follower = (pulse.shortest or pulse.timeout)(values)
     # A leader counts the answers of two windows
     window = pulse.quorum_window(values)
-    return min(of_follower, 2 * window) if window else of_follower
+    timeout = min(of_follower, 2 * window) if window else of_follower
+    return timeout * (pulse.unit_s(delta) / delta) if delta else timeout
 
 
 def format_down(value: float) -> str:

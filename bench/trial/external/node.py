@@ -1,6 +1,7 @@
 """Define the `Node` that forwards its events to a program and applies the effects."""
 
 import os
+from pathlib import Path
 from typing import Any, ClassVar, NoReturn
 
 import msgspec
@@ -17,6 +18,7 @@ from bench.trial.external.multiplexer import (
 )
 from bench.trial.external.reaper import UNSTARTED
 from bench.trial.external.replies import NO_STATE
+from bench.trial.loader.infer_class_name import explain_classless
 from bench.trial.loader.user_classes import check_source
 
 loaded: dict[str, "type[ProgramNode] | str"] = {}  # each program's algorithm, or why there is none
@@ -173,6 +175,8 @@ def check_executable(path: str) -> None:
     hint = f"if it is a program: chmod +x {path}"
     if path.endswith(".py"):
         check_source(path)
+        if not Path(path).read_bytes().startswith(b"#!"):
+            raise ValueError(explain_classless(path))
         hint += f"; if it holds a class: {path}:Class"
     raise ValueError(f"{path!r} is not an executable file; {hint}")
 

@@ -25,6 +25,7 @@ LOOKS = 5  # after the first one, until a handler times out
 LOOK_EVERY = 1.0  # seconds
 # A program in another language has a limit of its own, and a debugger needs none
 EXEMPT = ("bench.trial.external.", "bdb", "pydevd", "_pydevd")
+ASYNCIO_HANDLERS = "bench.trial.aio.node"  # the module whose handlers run a user's program
 TraceFunction = Callable[[FrameType, str, object], Any]
 _watches: dict[int, "Watchdog"] = {}  # by thread
 
@@ -51,7 +52,7 @@ class Watchdog:
             if module.startswith(EXEMPT):
                 self.call = None
                 return True
-            if module.startswith("bench."):
+            if module.startswith("bench.") and module != ASYNCIO_HANDLERS:
                 busy = True
             elif module != "copy" and is_method_of_node(frame):
                 call = frame  # the outermost one is the engine's call

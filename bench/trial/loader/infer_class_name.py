@@ -16,6 +16,8 @@ OTHER_BASES = (
     *("Message", "Announcement", "Periodic", "Struct"),
     *("Adapter", "ClockedRecipe", "Recipe", "Server", "System"),
 )
+ASYNCIO_PAGE = Path(__file__).parents[2] / "docs" / "asyncio.md"
+HOW_TO_WRITE = f"for asyncio code see {ASYNCIO_PAGE}, and otherwise write.md beside it"
 
 
 def has_directory(name: str) -> bool:
@@ -41,6 +43,14 @@ def add_class_name(name: str) -> str:
         return name
     classes = list_algorithm_classes(name)
     return f"{name}:{classes[0]}" if len(classes) == 1 else name
+
+
+def explain_classless(path: str) -> str:
+    """Say why a Python file that was named without a class is no algorithm."""
+    classes = list_algorithm_classes(path)
+    if not classes:
+        return f"{path} has no subclass of Node; {HOW_TO_WRITE}"
+    return f"{path} is a file; name its class, too, such as {path}:{classes[0]}"
 
 
 def is_script(path: str) -> bool:
@@ -117,7 +127,7 @@ def list_standard_imports(module: ast.Module) -> list[str]:
 def is_node(definition: ast.ClassDef, known: list[str]) -> bool:
     """Return whether a class derives from a node class, or overrides an imported one's handler."""
     bases = {ast.unparse(base).rpartition(".")[2] for base in definition.bases}
-    if bases.intersection(("Node", "Replica", *known)):
+    if bases.intersection(("Node", "Replica", "AsyncioNode", *known)):
         return True
     methods = [part.name for part in definition.body if isinstance(part, ast.FunctionDef)]
     return bool(bases) and any(method.startswith("on_") for method in methods)

@@ -5,6 +5,7 @@ import importlib
 import os
 import sys
 from collections.abc import Iterator
+from contextlib import AbstractContextManager, nullcontext
 from functools import cache
 from pathlib import Path
 from types import FunctionType, ModuleType
@@ -14,7 +15,7 @@ from msgspec.structs import replace
 from algorithms.model import Node
 from algorithms.parameter import collect_assigned
 from bench._support.text_files import check_exists, explain_unreadable, read_text
-from bench.errors import LoadError
+from bench.errors import LoadError, UnsupportedProgramError
 from bench.trial.loader.import_graph import INIT
 from bench.trial.loader.infer_class_name import has_directory, split_name
 from bench.trial.loader.origin import (
@@ -135,7 +136,8 @@ def load_class(name: str) -> type:
     if given is None and (has_directory(place) or place.endswith(".py")):
         check_file(place)
     try:
-        module = load_copy(given) if given else load_module(name)
+        with guard_adapter(name):
+            module = load_copy(given) if given else load_module(name)
     except KeyboardInterrupt:
         raise
     except BaseException as error:
@@ -159,6 +161,19 @@ def load_class(name: str) -> type:
     raise LoadError(f"{place} has no class {attribute!r}{hint}")
 
 
+def guard_adapter(name: str) -> AbstractContextManager[None]:
+    """Return the context in which to load a class: without real I/O, if it may be an `AsyncioNode`.
+
+    Only the text of its file can tell that before its imports have run.
+    """
+    file = None if is_built_in(name) else find_file(name)
+    if file is None or b"AsyncioNode" not in file.read_bytes():
+        return nullcontext()
+    from bench.trial.loader.io_guard import IoGuard  # most runs need none
+
+    return IoGuard()
+
+
 def apply_assignments(kind: type, name: str) -> None:
     """Let the values take effect that a file gives to parameters below their class."""
     if issubclass(kind, Node) and not is_built_in(name):
@@ -173,6 +188,8 @@ def explain_failure(name: str, unfit: str, error: BaseException) -> str:
 
     `unfit` gives the reason if the file cannot hold a class.
     """
+    if isinstance(error, UnsupportedProgramError):
+        return f"{name}: {error}"
     place, attribute = split_name(name)
     # Whether the module itself is missing, and not one that it imports
     if isinstance(error, ModuleNotFoundError) and f"{place}.".startswith(f"{error.name}."):

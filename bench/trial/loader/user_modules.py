@@ -60,18 +60,20 @@ class UserModuleLoader(SourceFileLoader):
         super().exec_module(module)
 
     def get_code(self, fullname: str) -> CodeType:
-        """Compile the file anew.
+        """Compile the file once for each time that its package is loaded.
 
         Stored bytecode counts as fresh even if the file has changed within the same second.
         """
-        path = self.get_filename(fullname)
-        data = self.get_data(path)
-        # A function may import it long after the algorithm was loaded
-        origin = UserModuleFinder.packages[package_of(fullname)].origin
-        origin.check_content(os.path.abspath(path), data)
-        source = decode_text(data)
-        keep_lines(path, source)
-        return self.source_to_code(source, path)
+        package = UserModuleFinder.packages[package_of(fullname)]
+        if fullname not in package.code:
+            path = self.get_filename(fullname)
+            data = self.get_data(path)
+            # A function may import it long after the algorithm was loaded
+            package.origin.check_content(os.path.abspath(path), data)
+            source = decode_text(data)
+            keep_lines(path, source)
+            package.code[fullname] = self.source_to_code(source, path)
+        return package.code[fullname]
 
 
 class UserModuleFinder:
@@ -104,6 +106,8 @@ class UserPackage:
         self.folders = list(map(str, folders))
         self.name = escape_dots(f"{self.file}:{origin.class_name}")
         self.path_before: Counter[str] | None = None  # `sys.path`, while the file is loading
+        self.typed_path = origin.file
+        self.code = dict[str, CodeType]()  # by module; each asyncio node runs it again
         # A handler may import at each event
         self.provides = cache(self.search)
 
@@ -127,7 +131,7 @@ class UserPackage:
         return [name for name in list(sys.modules) if package_of(name) == self.name]
 
     def load(self, path: str) -> ModuleType:
-        """Run the file, which was typed as `path`, and before it the packages around it."""
+        """Load the file, which was typed as `path`, in place of an earlier version."""
         for earlier in self.list_modules():
             del sys.modules[earlier]
         UserModuleFinder.packages[self.name] = self
@@ -135,12 +139,18 @@ class UserPackage:
             sys.meta_path.insert(0, UserModuleFinder)
         add_folder(str(self.root))  # for what it imports by other means than `import`
         self.path_before = Counter(sys.path)
+        self.typed_path = path
         with catching_exit():
-            module = self.load_packages()
-            if self.file.name != INIT or self.file.parent == self.root:
-                module = load_child(module, self.file.stem, path)
+            module = self.run()
         self.follow_sys_path()
         self.path_before = None
+        return module
+
+    def run(self) -> ModuleType:
+        """Run the file, and before it the packages around it; none is in `sys.modules` yet."""
+        module = self.load_packages()
+        if self.file.name != INIT or self.file.parent == self.root:
+            module = load_child(module, self.file.stem, self.typed_path)
         return module
 
     def load_packages(self) -> ModuleType:

@@ -17,7 +17,7 @@ from bench.engines.base.interface import Settings
 from bench.engines.hosts.clock_offsets import Offset, bound_error
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.ipc.launcher_protocol import NodeState, Observation
-from bench.engines.processes.ipc.log_records import ELECT, SEND, Record
+from bench.engines.processes.ipc.log_records import ELECT, SEND, Record, split_note
 from bench.engines.processes.node_memory import measure_uss_kb
 from bench.engines.simulate.message_delays import count_message_delays
 from bench.engines.simulate.run_trial import Simulate
@@ -310,6 +310,13 @@ def processes_ran_other_trials_before() -> tuple[Columns, Columns]:
 def two_handlers_wait_for_commands() -> tuple[Columns, Columns]:
     nodes = [node_state(UNATTRIBUTED=(0, wait * MS)) for wait in (30, 200)]
     return row_of_processes(make_scenario("bully", 2), *nodes), {"unattributed_s": 0.2}
+
+
+@written
+def two_programs_leave_notes() -> tuple[Columns, Columns]:
+    long = "a note that needs more than one record"
+    nodes = [node_state(*split_note(long, MS), *split_note(other, MS)) for other in ("è", "b")]
+    return row_of_processes(make_scenario("bully", 2), *nodes), {"notes": f"{long} | b | è"}
 
 
 @written

@@ -34,6 +34,7 @@ from bench.engines.processes.ipc.log_records import (
     TIMER,
     Record,
     last_event,
+    read_notes,
     select_records,
 )
 from bench.trial.events import Event
@@ -314,6 +315,7 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
         end=compute_end_time(observation, detector_kinds, detects),
         stop=observation.stop,
         error=observation.error,
+        notes=[text for state in observation.nodes for text in read_notes(state.log)],
         sent=sent,
         bytes=sizes,
         outage_traffic=read_outage_traffic(observation, scenario),

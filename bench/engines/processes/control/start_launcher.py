@@ -22,6 +22,7 @@ def launch(
     """Start a launcher, the `main` of `module`; return its connection's descriptor and its pid."""
     # The launcher imports this file, too, and needs none of these
     from bench._support.host.children import start_child
+    from bench._support.host.guard import SCRATCH_VARIABLE
     from bench._support.host.limited_prints import output_of_children
     from bench.errors import REPEATABLE
 
@@ -32,7 +33,7 @@ def launch(
         theirs.set_inheritable(True)
         pid = start_child(
             python_command(__name__, "begin", theirs.fileno(), os.getpid(), module),
-            os.environ | REPEATABLE,
+            os.environ | REPEATABLE | {SCRATCH_VARIABLE: guard.scratch},
             file_actions=[
                 (os.POSIX_SPAWN_OPEN, 0, os.devnull, os.O_RDONLY, 0),
                 (os.POSIX_SPAWN_DUP2, output, 1),

@@ -70,8 +70,8 @@ class TrialRunner:
             stop = self.execute(user)
         except TrialAbortedError as stuck:
             error = str(stuck)
-            if any(self.memory.column(shm.HANGS)):
-                stop = StopReason.HANGS
+            if any(self.memory.column(shm.FATAL)):
+                stop = StopReason.FATAL
             elif isinstance(stuck, ExternalKillError) or error.startswith(LACKS_ROOM):
                 stop = StopReason.KILLED
         alive = set(self.pids)
@@ -79,7 +79,7 @@ class TrialRunner:
             self.nodes.kill_all()
         seen = self.observe(stop, error, alive)
         is_stalled = stalls.longest > self.nodes.max_stall and not self.scenario.virtual_clock
-        has_other_cause = stop == StopReason.HANGS or error.startswith(MACHINE_OVERLOADED)
+        has_other_cause = stop == StopReason.FATAL or error.startswith(MACHINE_OVERLOADED)
         if is_stalled and user is None and not has_other_cause:
             seen.stop = StopReason.KILLED
             seen.error = describe_stall(stalls.longest)

@@ -29,6 +29,7 @@ PARTITIONED = 12
 CAUGHT_UP = 13  # the node has handled all that waited for it during a pause
 INBOX_FULL = 14  # messages to the peer now wait in this node (value 1), or no longer do (0)
 SAVED = 15  # the handler's further messages wait for a write to stable storage (value: ns)
+NOTE = 16  # its body is a piece of a `Note`; a zero byte ends the last
 
 COPIES = {SEND: 1, DROP: -1, DUPLICATE: 1}  # how each changes the number of copies of a message
 
@@ -94,6 +95,19 @@ def select_records(log: bytes | memoryview, types: Iterable[int]) -> Iterator[Re
     first_bytes = bytes(log[:: RECORD.size])
     for match in re.finditer(b"[%s]" % re.escape(bytes(types)), first_bytes):
         yield Record._make(RECORD.unpack_from(log, match.start() * RECORD.size))
+
+
+def split_note(text: str, time: int) -> Iterator[Record]:
+    """Yield the records that hold the text of a `Note`."""
+    data = text.encode(errors="replace") + b"\0"
+    for start in range(0, len(data), BODY_BYTES):
+        yield Record(NOTE, body=data[start : start + BODY_BYTES], time=time)
+
+
+def read_notes(log: bytes | memoryview) -> list[str]:
+    """Return the text of each `Note` in a log."""
+    data = b"".join(record.body for record in select_records(log, [NOTE]))
+    return [text.decode(errors="replace") for text in data.split(b"\0") if text]
 
 
 def last_event(log: bytes | memoryview) -> Iterator[Record]:

@@ -13,10 +13,10 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import assert_never
 
-from algorithms.effects import TERMS_END
+from algorithms.effects import SUITE_TIMERS, TERMS_END, Note
 from algorithms.model import CancelTimer, Elect, Key, Message, Node, Position, Save, Send, SetTimer
 from algorithms.node_clock import NodeClock as OwnClock
-from bench.engines.base.handler_errors import HANDLER_ERRORS, format_handler_error
+from bench.engines.base.handler_errors import FATAL_ERRORS, HANDLER_ERRORS, format_handler_error
 from bench.engines.base.node_runtime import NodeRuntime
 from bench.engines.processes.ipc import log_records as records
 from bench.engines.processes.ipc import pipe_frames
@@ -45,7 +45,6 @@ from bench.engines.processes.node.clocks import FD_SETSIZE, NodeClock, WallClock
 from bench.engines.processes.node.counters_and_log import RECORD_SIZE, Journal
 from bench.engines.processes.node.delay_queue import DelayQueue
 from bench.engines.processes.node.transport import Transport
-from bench.errors import HandlerTimeoutError
 from bench.trial.execution_record import FOREVER, name_kinds
 from bench.trial.failure_detector import HeartbeatDetector
 from bench.trial.faults.drift import DriftingClock
@@ -258,7 +257,7 @@ class EventLoop(Journal, ABC):
         if late < 0:
             return
         del self.timers[name]
-        self.words[shm.TIMEOUTS] += 1
+        self.words[shm.TIMEOUTS] += not name.startswith(SUITE_TIMERS)
         start = self.timer_starts.pop(name)
         self.log(Record(records.TIMER, value=late, check=start, body=name.encode(), time=now))
         messages = self.sequence - self.segments
@@ -296,7 +295,7 @@ class EventLoop(Journal, ABC):
     def fail(self, event: str, error: BaseException) -> None:
         """Write a description of the exception to memory, and end the process."""
         self.measure_usage()
-        self.words[shm.HANGS] = isinstance(error, HandlerTimeoutError)
+        self.words[shm.FATAL] = isinstance(error, FATAL_ERRORS)
         description = format_handler_error(self.scenario, self.position, event, error)
         self.memory.write_error(self.position, description)
         with suppress(*HANDLER_ERRORS):  # the first error is the one to report
@@ -501,6 +500,9 @@ class EventLoop(Journal, ABC):
                 self.transport.extra_delay = delay_ns = self.transport.write_delay
                 if delay_ns:
                     self.log(Record(records.SAVED, value=delay_ns, time=now))
+            elif type(effect) is Note:
+                for record in records.split_note(effect.text, now):
+                    self.log(record)
             else:
                 assert_never(effect)
         self.transport.extra_delay = 0

@@ -252,6 +252,8 @@ class Worker(SuspectingLoop):
         """Handle the messages and timers that became due during a pause, and log its end."""
         self.deliver_due()
         now = self.clock()
+        if name := self.node._timer_after_pause:
+            self.timers[name] = self.timer_starts[name] = now
         while self.timers and min(self.timers.values()) <= now:
             self.fire(self.clock())
         self.log(Record(records.CAUGHT_UP, time=self.clock()))

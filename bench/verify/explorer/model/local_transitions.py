@@ -5,6 +5,7 @@ from collections.abc import Collection, Sequence
 from enum import Enum, auto
 from typing import assert_never, cast
 
+from algorithms.effects import Note
 from algorithms.model import (
     CancelTimer,
     Elect,
@@ -337,7 +338,7 @@ class LocalTransitions:
 
     # -- what a node does ------------------------------------------------------------------------
 
-    def take_effects(self, found: EffectCollector) -> Response:
+    def take_effects(self, found: EffectCollector) -> Response:  # noqa: C901 (a case each)
         """Convert the effects of a node to a response."""
         node = found.node
         for effect in node.effects:
@@ -354,6 +355,8 @@ class LocalTransitions:
                     found.timers.append((self.number_timer(name), delay))
                 case CancelTimer(name):
                     found.timers.append((self.number_timer(name), None))
+                case Note():
+                    pass
                 case _:
                     assert_never(effect)
         node.effects.clear()

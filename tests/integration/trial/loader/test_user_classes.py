@@ -100,7 +100,7 @@ WRONG = [  # what the file contains instead of some words, and what is said
     (("self.send(NEXT, Token(self.id))", "yield self.send(NEXT, Token(self.id))"), "MyRing.on_start would never run"),
     (("(Token,)", "(Token)"), "MyRing.messages is not a tuple; write (Token,) with a comma"),
     (("unidirectional ring", "ring"), "line 9: topology cannot be 'ring'; choose from unidirectional ring, "),
-    (("MyRing(Node)", "MyRing"), "is not an algorithm; write: class MyRing(Node)"),
+    (("MyRing(Node)", "MyRing"), "is no subclass of Node"),
     (("    model = Model", "    modell = Model"), "declares no system model; add: model = Model(...)"),
     (("MyRing", "Ring"), "has no class 'MyRing'; it has Ring"),
 ]

@@ -1,0 +1,210 @@
+"""Give a node a machine of its own while it takes a step: modules, clocks and random numbers.
+
+All nodes of a simulation share one interpreter. So a step replaces what a program can see of it,
+and restores that afterwards.
+"""
+
+import asyncio
+import atexit
+import os
+import random
+import signal
+import sys
+import threading
+import time
+import warnings
+from collections.abc import Callable, Collection, Iterable
+from importlib import import_module
+from importlib.machinery import ExtensionFileLoader
+from types import ModuleType
+from typing import Any, ClassVar
+
+from bench.trial.aio.scheduler import Scheduler
+from bench.trial.guards.redirect_rngs import RedirectedRandom, end_redirection, redirect
+from bench.trial.loader.io_guard import IoGuard, find_guard
+from bench.trial.loader.user_modules import UserModuleFinder, package_of
+
+# A program may take a clock that shows 0 for "never", so the machine has been up for a while
+UPTIME_S = 100_000.0
+BOOT_TIME_S = 1_700_000_000.0  # what `time.time()` showed when the machine booted
+GLOBAL_RNGS = (random._inst,)
+_one_at_a_time = threading.RLock()
+
+
+class Machine:
+    """The context of a node's steps.
+
+    Attributes:
+        packages: the top-level names of the modules of which this node has its own instances.
+        modules: those instances, by name.
+        shared: the instances that the suite has loaded, which a step hides.
+    """
+
+    running: ClassVar["Machine"]  # the one whose guard is current
+
+    def __init__(
+        self,
+        loop: Scheduler,
+        rng: random.Random,
+        packages: Collection[str],
+        sleep: Callable[[float], None],
+    ) -> None:
+        self.loop = loop
+        self.rng = rng
+        self.packages = packages
+        self.sleep = sleep
+        self.guard = IoGuard()
+        self.modules = dict[str, ModuleType]()
+        self.shared = self.find_modules()
+
+    def find_modules(self) -> dict[str, ModuleType]:
+        """Return the loaded modules of the `packages`, but for C code, which loads only once."""
+        found = {}
+        for name, module in list(sys.modules.items()):
+            if package_of(name) not in self.packages:
+                continue
+            if not isinstance(getattr(module, "__loader__", None), ExtensionFileLoader):
+                found[name] = module
+        return found
+
+    def load(self, module: str) -> ModuleType:
+        """Import this node's instance of a module, within a step."""
+        package = UserModuleFinder.packages.get(package_of(module))
+        path = list(sys.path)
+        try:
+            if package is not None:
+                package.run()
+            return import_module(module)
+        finally:
+            sys.path[:] = path  # what the files add to it is there since they were first loaded
+
+    def __enter__(self) -> None:
+        _one_at_a_time.acquire()
+        for name in self.shared:
+            sys.modules.pop(name, None)
+        sys.modules.update(self.modules)
+        self.module_count = len(sys.modules)
+
+        RedirectedRandom.running = self.rng
+        redirect(GLOBAL_RNGS)
+        self.replaced = [(space, {name: space[name] for name in ours}) for space, ours in REPLACED]
+        for space, ours in REPLACED:
+            space.update(ours)
+
+        # A notebook has a loop of its own
+        self.outer_loop = asyncio._get_running_loop()
+        self.outer_hooks = sys.get_asyncgen_hooks()
+        asyncio._set_running_loop(self.loop)
+        sys.set_asyncgen_hooks(None, self.loop.finish_generator)
+        # As in a node process, and so that the filters of a caller do not change the program
+        self.quiet = warnings.catch_warnings(action="ignore")
+        self.quiet.__enter__()
+        Machine.running = self
+        self.guard.__enter__()
+
+    def __exit__(self, *raised: Any) -> None:
+        try:
+            self.guard.__exit__(*raised)
+        finally:
+            self.quiet.__exit__(*raised)
+            sys.set_asyncgen_hooks(*self.outer_hooks)
+            asyncio._set_running_loop(self.outer_loop)
+            for space, real in self.replaced:
+                space.update(real)
+            end_redirection(GLOBAL_RNGS)
+
+            if len(sys.modules) != self.module_count:  # the program has imported something
+                self.modules = self.find_modules()
+            for name in self.modules:
+                sys.modules.pop(name, None)
+            sys.modules.update(self.shared)
+            _one_at_a_time.release()
+
+
+# -- what a step replaces ------------------------------------------------------------------------
+
+
+def within_steps(real: Callable[..., Any], own: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a function that calls `own` with the running machine, and `real` outside a step.
+
+    Another thread may call it during a step, and a library that has imported it by name keeps it.
+    """
+
+    def call(*arguments: Any, **named: Any) -> Any:
+        if find_guard() is None:
+            return real(*arguments, **named)
+        return own(Machine.running, *arguments, **named)
+
+    return call
+
+
+def read_uptime(machine: Machine) -> float:
+    return machine.loop.seconds
+
+
+def read_date(machine: Machine) -> float:
+    return BOOT_TIME_S + machine.loop.seconds
+
+
+def in_ns(read: Callable[[Machine], float]) -> Callable[[Machine], int]:
+    return lambda machine: round(read(machine) * 1e9)
+
+
+def sleep(machine: Machine, seconds: float) -> None:
+    machine.sleep(seconds)
+
+
+def note_write(machine: Machine, _file: Any) -> None:
+    """Stand in for `os.fsync`, whose time is that of the fault `write` and not of this disk."""
+    machine.guard.has_written = True
+
+
+def ignore_signal(_machine: Machine, number: int, _handler: Any) -> Any:
+    return signal.SIG_DFL
+
+
+def ignore_exit(_machine: Machine, function: Any, *_arguments: Any, **_named: Any) -> Any:
+    return function
+
+
+def raise_exit(_machine: Machine, status: int) -> None:
+    raise SystemExit(status)
+
+
+REAL_AS_COMPLETED = asyncio.as_completed
+
+
+def as_completed(_machine: Machine, fs: Iterable[Any], **options: Any) -> Any:
+    """Start the coroutines in their order; asyncio starts them in that of their addresses."""
+    return REAL_AS_COMPLETED([asyncio.ensure_future(it) for it in dict.fromkeys(fs)], **options)
+
+
+class SeededRandom(random.Random):
+    """Stands in for `random.Random`, and takes a missing seed from the node's own stream."""
+
+    def seed(self, a: Any = None, version: int = 2) -> None:
+        super().seed(random.getrandbits(64) if a is None else a, version)
+
+
+def replace_in(module: ModuleType, **own: Callable[..., Any]) -> tuple[dict[str, Any], Any]:
+    space = vars(module)
+    return space, {name: within_steps(space[name], function) for name, function in own.items()}
+
+
+REPLACED = [
+    replace_in(
+        time,
+        monotonic=read_uptime,
+        monotonic_ns=in_ns(read_uptime),
+        perf_counter=read_uptime,
+        perf_counter_ns=in_ns(read_uptime),
+        time=read_date,
+        time_ns=in_ns(read_date),
+        sleep=sleep,
+    ),
+    replace_in(os, fsync=note_write, _exit=raise_exit),
+    replace_in(signal, signal=ignore_signal),
+    replace_in(atexit, register=ignore_exit),
+    replace_in(asyncio, as_completed=as_completed),
+    (vars(random), {"Random": SeededRandom}),
+]

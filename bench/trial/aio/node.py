@@ -1,0 +1,160 @@
+"""Make the `Node` that engines run for an `AsyncioNode`."""
+
+import inspect
+from collections.abc import Callable, Mapping
+from functools import partial
+from math import inf
+from typing import Any, ClassVar
+
+from msgspec.structs import replace
+
+from algorithms.effects import STATUS_TIMER
+from algorithms.model import Claims, Message, Model, Node, Parameter, Port
+from algorithms.parameter import declared_properties
+from algorithms.theorem import PulseInSeconds
+from bench.errors import LoadError
+from bench.trial.aio.adapter import AsyncioNode
+from bench.trial.aio.packets import Kinds
+from bench.trial.aio.program import Description, Disk, Program
+from bench.trial.loader.given_class import set_constants
+from bench.trial.loader.import_graph import OURS
+from bench.trial.loader.origin import Origin, origins
+from bench.trial.loader.user_classes import find_modules
+from bench.trial.loader.user_code import find_names
+from bench.trial.loader.user_modules import package_of
+
+EXAMPLES = {
+    "heartbeat_s": "heartbeat_s = 0.05",
+    "timeout_s": "timeout_s = (0.25, 0.5), or one number",
+    "main": "async def main(self), which starts the program",
+    "status": "def status(self), which returns the leader and its term",
+}
+
+
+class ProgramHost(Node):
+    """A node whose events an asyncio program handles. Each program has a subclass."""
+
+    __slots__ = ("_program",)
+    _description: ClassVar[Description]
+    _timer_after_pause = STATUS_TIMER
+    record = Disk
+    reported = None  # a program hides its variables
+
+    def __init_subclass__(cls) -> None:
+        """Collect no messages or parameters, since the adapter declares them."""
+
+    def init(self) -> None:
+        self.term = 0
+        self._program = Program(self, self._description)
+
+    def on_start(self) -> None:
+        self._program.start()
+
+    def on_recover(self, record: Message | None) -> None:
+        if isinstance(record, Disk):
+            self._program.directory = record.path
+        self._program.start()
+
+    def on_timeout(self, name: str) -> None:
+        self._program.fire(name)
+
+    def _receive(self, port: Port, msg: Any) -> None:
+        self._program.receive(port, msg)
+
+    def _release(self) -> None:
+        self._program.end()
+
+
+def make_node_class(name: str, adapter: type[AsyncioNode]) -> type[Node]:
+    """Create the node class of the adapter with that name, or raise a LoadError."""
+    try:
+        body = describe_class(adapter, origins.get(name))
+    except ValueError as error:
+        raise LoadError(f"cannot load {name!r}: {error}") from None
+    return type(adapter.__name__, (ProgramHost,), body)
+
+
+def describe_class(adapter: type[AsyncioNode], origin: Origin | None) -> dict[str, Any]:
+    """Return the attributes of the node class, or raise a ValueError that says what is missing."""
+    for name, example in EXAMPLES.items():
+        if getattr(adapter, name, None) is getattr(AsyncioNode, name, None):
+            raise ValueError(f"it lacks {name}; write {example}")
+    kinds = collect_kinds(adapter)
+    packages = {package_of(name) for name in (adapter.__module__, *as_tuple(adapter.own_modules))}
+    if origin is not None:
+        packages.update(map(package_of, find_modules(origin)))
+    parameters = {name: in_seconds(it) for name, it in adapter.parameters.items()}
+    prepare = partial(set_given, origin)
+    return {
+        "__module__": __name__,
+        "__doc__": adapter.__doc__,
+        "_description": Description(adapter, kinds, frozenset(packages - OURS), prepare),
+        "_uses_directory": uses_directory(adapter),
+        "_handlers": dict.fromkeys(kinds.messages, ProgramHost._receive),
+        "label": adapter.label,
+        "model": complete_model(adapter),
+        "messages": kinds.messages,
+        "claims": getattr(adapter, "claims", Claims()),
+        "parameters": parameters,
+        **{name: getattr(adapter, name) for name in parameters},
+        **declared_properties(adapter),
+    }
+
+
+def as_tuple(declared: Any) -> tuple[Any, ...]:
+    """Return the members of a declaration; `("vote")` is no tuple, but its meaning is clear."""
+    is_single = isinstance(declared, str | bytes) or not hasattr(declared, "__iter__")
+    return (declared,) if is_single else tuple(declared)
+
+
+def collect_kinds(adapter: type[AsyncioNode]) -> Kinds:
+    kinds = as_tuple(adapter.kinds)
+    periodic = as_tuple(adapter.periodic)
+    has_method = adapter.kind is not AsyncioNode.kind
+    if has_method and not periodic:
+        raise ValueError('it has kind, but no heartbeats; name them: periodic = ("heartbeat",)')
+    if not has_method and (kinds or periodic):
+        raise ValueError("it names types of messages, but cannot tell them; write kind(self, data)")
+    return Kinds(kinds, periodic)
+
+
+def uses_directory(adapter: type[AsyncioNode]) -> bool:
+    """Return whether a method of the adapter mentions `directory`."""
+    methods = inspect.getmembers_static(adapter, inspect.isfunction)
+    return any("directory" in find_names(method.__code__) for _, method in methods)
+
+
+def in_seconds(parameter: Parameter) -> Parameter:
+    """Let a number take a duration as seconds, and not as a multiple of delta."""
+    is_number = type(parameter.parse(parameter.default)) is float
+    return replace(parameter, unit_s=1.0) if is_number else parameter
+
+
+def complete_model(adapter: type[AsyncioNode]) -> Model:
+    """Return the adapter's model with its heartbeats, and with what holds for every service."""
+    model = adapter.model
+    if model.topology != "complete" or model.identity != "unique" or model.failures == "none":
+        needs = "a program reaches all peers by address, and handles failures itself"
+        raise ValueError(f"its model does not fit: {needs}; start from AsyncioNode.model")
+    heartbeat_s = adapter.heartbeat_s
+    times = (heartbeat_s, *as_tuple(adapter.timeout_s))
+    if not all(isinstance(it, int | float) and 0 < it < inf for it in times) or len(times) == 1:
+        right = ", and ".join((EXAMPLES["heartbeat_s"], EXAMPLES["timeout_s"]))
+        raise ValueError(f"its times are not seconds; write for example {right}")
+    if heartbeat_s >= max(times[1:]):
+        raise ValueError("heartbeat_s must be shorter than timeout_s")
+
+    def read(name: str, choose: Callable[[Any], float]) -> Callable[[Mapping[str, Any]], float]:
+        # Either time may be a parameter
+        return lambda values: choose(as_tuple(values.get(name, getattr(adapter, name))))
+
+    shortest = read("timeout_s", min)
+    pulse = PulseInSeconds(read("heartbeat_s", max), read("timeout_s", max), shortest=shortest)
+    knows = tuple(dict.fromkeys((*model.knows, "n", "neighbours")))
+    return replace(model, pulse=pulse, start="all", knows=knows)
+
+
+def set_given(origin: Origin | None, adapter: type) -> None:
+    """Give a node's instance of the modules the constants that a caller has set in Python."""
+    if origin is not None and origin.constants:
+        set_constants(adapter, origin.files, origin.constants)

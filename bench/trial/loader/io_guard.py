@@ -1,0 +1,143 @@
+"""Keep an asyncio program from real sockets, threads and processes, from its first import on.
+
+It rests on Python's audit events, so it guards against accidents and not against malice.
+"""
+
+import os
+import sys
+import threading
+from functools import cache
+from pathlib import Path
+from types import FrameType, TracebackType
+from typing import Any, ClassVar, NoReturn
+
+from bench.errors import UnsupportedProgramError
+from bench.trial.loader.user_code import is_users_file
+
+SERVICE_FILES = Path(__file__).parents[2] / "docs" / "try.md"
+REFUSED = frozenset(
+    {
+        *("socket.bind", "socket.connect", "socket.sendto", "socket.sendmsg"),
+        *("socket.getaddrinfo", "socket.gethostbyname", "socket.gethostbyaddr"),
+        *("subprocess.Popen", "os.system", "os.fork", "os.posix_spawn", "os.exec", "os.kill"),
+        "os.chdir",
+    }
+)
+# Their C code opens sockets without an audit event
+NATIVE_NETWORKING = {"grpc": "imports gRPC", "zmq": "imports ZeroMQ"}
+FILE_EVENTS = frozenset({"open", "os.mkdir", "os.remove", "os.rename", "os.rmdir", "os.truncate"})
+WATCHED = frozenset({"import", *REFUSED, *FILE_EVENTS})
+WRITING = os.O_WRONLY | os.O_RDWR
+
+
+class Refusal(BaseException):
+    """Unwinds a program at a refused call. It is no `Exception`, so that few programs catch it."""
+
+
+class IoGuard:
+    """A context in which this thread runs a program. Leaving it raises what was refused in it.
+
+    Attributes:
+        refused: the first refusal, in words.
+        has_written: whether the program has opened a file for writing.
+        is_sealed: whether files are refused too, and nothing is raised at the end.
+    """
+
+    current: ClassVar["IoGuard | None"] = None
+
+    def __init__(self) -> None:
+        self.thread = 0
+        self.refused = ""
+        self.has_written = False
+        self.is_sealed = False
+
+    def __enter__(self) -> None:
+        install_audit_hook()
+        self.thread = threading.get_ident()
+        IoGuard.current = self
+        # Python 3.11 has no audit event for it
+        self.real_start = threading.Thread.start
+        threading.Thread.start = lambda it: self.start_thread(it)  # type: ignore
+
+    def __exit__(
+        self,
+        _kind: type[BaseException] | None,
+        _error: BaseException | None,
+        _traceback: TracebackType | None,
+    ) -> None:
+        threading.Thread.start = self.real_start  # type: ignore[method-assign]
+        IoGuard.current = None
+        if self.refused and not self.is_sealed:
+            instead = f"measure it as it is with a service file: see {SERVICE_FILES}"
+            why = f"the program {self.refused}, which cannot be simulated"
+            raise UnsupportedProgramError(f"{why}; {instead}") from None
+
+    def start_thread(self, thread: threading.Thread) -> None:
+        if find_guard() is not None and not is_library_loading():
+            refuse("calls threading.Thread.start")
+        self.real_start(thread)
+
+
+def find_guard() -> IoGuard | None:
+    """Return the guard of this thread. The suite's other threads go on during a step."""
+    guard = IoGuard.current
+    return guard if guard is not None and guard.thread == threading.get_ident() else None
+
+
+@cache
+def install_audit_hook() -> None:
+    sys.addaudithook(audit)
+
+
+def audit(event: str, arguments: tuple[Any, ...]) -> None:
+    if event not in WATCHED or (guard := find_guard()) is None:
+        return
+    if event == "import":
+        if what := NATIVE_NETWORKING.get(arguments[0].partition(".")[0]):
+            refuse(what)
+    elif event in REFUSED:
+        if not is_library_loading():
+            refuse(f"calls {event}")
+    elif guard.is_sealed:
+        raise Refusal
+    elif event == "open" and arguments[2] & WRITING:
+        guard.has_written = True
+
+
+def refuse(what: str) -> NoReturn:
+    """Stop the program, which does `what`. Its guard raises the error even if it catches this."""
+    guard = find_guard()
+    if guard is not None and not guard.refused:
+        lines = (
+            f" ({os.path.basename(frame.f_code.co_filename)}, line {frame.f_lineno})"
+            for frame in list_frames()
+            if is_users_frame(frame)
+        )
+        guard.refused = what + next(lines, "")
+    raise Refusal(what)
+
+
+def is_library_loading() -> bool:
+    """Return whether an installed library makes this call while it is imported.
+
+    Some probe the machine then, as urllib3 does for IPv6, and that is no part of the program.
+    """
+    for frame in list_frames():
+        if frame.f_code.co_name == "<module>" or is_users_frame(frame):
+            return not is_users_frame(frame)
+        if frame.f_globals.get("__name__") == "bench.trial.aio.scheduler":
+            break
+    return False
+
+
+def list_frames() -> list[FrameType]:
+    """List the calls that are under way, from the innermost."""
+    frames = [sys._getframe(1)]
+    while outer := frames[-1].f_back:
+        frames.append(outer)
+    return frames
+
+
+def is_users_frame(frame: FrameType) -> bool:
+    file = frame.f_code.co_filename
+    return "<" not in file and is_users_file(os.path.abspath(file))
