@@ -356,8 +356,6 @@ def expect_rivals(judged: dict[str, Candidate], slowest: float) -> str:
 def expect_row(at: Sheet, who: str, fault: str, ends: Ends) -> dict[str, str]:
     """A row of the table, without its empty cells."""
     settings, size = at
-    failed = len(ends.rows) - len(ends.good)
-    untested = f"{ends.untested} not tested" if ends.untested else ""
     row = {
         "Algorithm": who,
         "Settings": settings,
@@ -370,16 +368,32 @@ def expect_row(at: Sheet, who: str, fault: str, ends: Ends) -> dict[str, str]:
         **expect_times(fault, ends),
         "Requests/s, idle": expect_requests(ends),
         **expect_harm(ends),
-        "What went wrong": f"{failed} had no single leader when the trial ended" if failed else untested,
+        "What went wrong": expect_symptoms(who, ends),
     }
     return {head: text for head, text in row.items() if text}
+
+
+def count_leaderless(ends: Ends) -> dict[str, int]:
+    """How many trials had no leader, before their fault and after it."""
+    rows = [row for row in ends.rows if row["verdict"] not in ("elected", "split")]
+    early = sum(int(row["faults_planned"]) > int(row["faults_fired"]) == 0 for row in rows)
+    return {"failed first election": early, "no leader": len(rows) - early}
+
+
+def expect_symptoms(who: str, ends: Ends) -> str:
+    """Everything that went wrong, without the numbers of the trials."""
+    counts = {name_harm(who): len(ends.overlaps), **count_leaderless(ends)}
+    parts = [f"{word} in {count} of {len(ends.rows)}" for word, count in counts.items() if count]
+    if ends.untested:
+        parts.append(f"{ends.untested} not tested")
+    return "; ".join(parts)
 
 
 def expect_outcome(who: str, ends: Ends) -> str:
     """The worst thing that happened in any trial."""
     counts = {
         name_harm(who): len(ends.overlaps),
-        "no leader": len(ends.rows) - len(ends.good),
+        **count_leaderless(ends),
         "not tested": ends.untested,
         "one leader": len(ends.rows),
     }

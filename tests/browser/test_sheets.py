@@ -1,5 +1,6 @@
 """Every sheet, cell and row of the stored runs of real systems says what their trials say."""
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -53,6 +54,7 @@ def test_real_systems_cell_by_cell(tab: Any, tmp_path: Path, reports: dict[str, 
     heads, *rows = tab.eval_on_selector_all(
         "#everything tr", "rows => rows.map(row => [...row.cells].map(cell => cell.textContent))"
     )
+    rows = [[re.sub(r" \(trials? .*?\)", "", text) for text in row] for row in rows]
     table = [{head: text for head, text in zip(heads, row, strict=True) if text != "—"} for row in rows]
     expected_rows = [
         expect_row(at, who, fault, ends) for at, cells in sheets.items() for (who, fault), ends in cells.items()

@@ -40,7 +40,7 @@ from bench.report.data.grouping import (
 )
 from bench.report.data.measures import Measure
 from bench.report.data.statistic import MEDIAN, Statistic
-from bench.report.data.summary_frames import make_summary, make_system_summary
+from bench.report.data.summary_frames import make_summary
 from bench.report.data.upgrade import Past
 from bench.runs.projection.projections import Projections
 from bench.runs.storage.manifest import Manifest
@@ -467,10 +467,3 @@ class Results:
         parts = pd.DataFrame({"algorithm": self.trials["algorithm"], "settings": settings})
         names, _ = name_variants(parts)
         return make_summary(self.trials.assign(algorithm=names))
-
-    @cached_property
-    def system_summary(self) -> pd.DataFrame:
-        """Return one row per cell of real systems (see `make_system_summary`); it may be empty."""
-        if self.trials.empty:
-            return pd.DataFrame()
-        return make_system_summary(self.trials)

@@ -1,26 +1,22 @@
-"""Lay out counts and estimates as the wide frames of `Results.summary` and `system_summary`.
+"""Lay out counts and estimates as the wide frame of `Results.summary`.
 
-These are for analyses in Python. They hold medians alone, so no outcome can be read from them.
+It is for analyses in Python. It holds medians alone, so no outcome can be read from it.
 """
 
 import pandas as pd
 
-from bench.report.data.aggregates import PHASES, tally_systems, tally_trials
+from bench.report.data.aggregates import PHASES, tally_trials
 from bench.report.data.cell_table import GroupedTrials, tabulate_cells
 from bench.report.data.measures import (
     DOWNTIME,
     FAILOVER,
     HOPS,
     LATENCY,
-    LEADERLESS,
     MESSAGES,
-    OUTAGE,
-    REQUESTS,
     measure_column,
 )
 
-SUMMARY_COLUMNS = ["algorithm", "fault", "n"]
-SYSTEM_COLUMNS = ["algorithm", "parameters", "n", "fault"]
+KEYS = ["algorithm", "fault", "n"]
 MEDIAN = {"value": ""}
 INTERVAL = MEDIAN | {"low": "_low", "high": "_high"}
 RANGE = INTERVAL | {"least": "_min", "most": "_max"}
@@ -36,8 +32,8 @@ LAYOUT = {
 }
 
 
-def make_summary(trials: pd.DataFrame, keys: list[str] = SUMMARY_COLUMNS) -> pd.DataFrame:
-    """Return one row for each cell of a run, indexed by `keys`.
+def make_summary(trials: pd.DataFrame) -> pd.DataFrame:
+    """Return one row for each cell of a run, indexed by `KEYS`.
 
     Columns:
         those of `count_trials`, in trials; also horizon, error, no_leader, split, outside_model,
@@ -55,13 +51,13 @@ def make_summary(trials: pd.DataFrame, keys: list[str] = SUMMARY_COLUMNS) -> pd.
         fails: whether most trials elected no leader. Such a cell has no averages, and is shown
             as failing.
     """
-    summary = tally_trials(trials, keys)
-    grouped = GroupedTrials(trials, keys)
+    summary = tally_trials(trials, KEYS)
+    grouped = GroupedTrials(trials, KEYS)
     for measure, suffixes in LAYOUT.items():
         cells = tabulate_cells(grouped, measure)
         for field, suffix in suffixes.items():
             summary[measure.column.removesuffix("_s") + suffix] = cells[field]
-    latencies = LATENCY.evaluate(trials).groupby([trials[key] for key in keys], sort=False)
+    latencies = LATENCY.evaluate(trials).groupby([trials[key] for key in KEYS], sort=False)
     summary["latency_p95"] = latencies.quantile(0.95)
     summary["latency_p99"] = latencies.quantile(0.99)
 
@@ -71,36 +67,3 @@ def make_summary(trials: pd.DataFrame, keys: list[str] = SUMMARY_COLUMNS) -> pd.
         summary[name] = 2 * summary[name] > summary["finished"]
     summary["fails"] = (summary["finished"] == 0) & (summary["valid"] > 0)
     return summary
-
-
-def make_system_summary(trials: pd.DataFrame) -> pd.DataFrame:
-    """Return a row per cell of the real systems, by algorithm, parameters, n and fault.
-
-    Besides the columns of `make_summary` it has:
-        least, most: the range of the leaderless time.
-        outage, requests: medians.
-        split, no_leader: valid trials that ended with several leaders, or with none.
-        late, accepted: operations of stale leaders, summed over valid trials.
-        lost: lost writes, summed over valid trials.
-        waited: the shortest time (s) after which a trial ended without a leader.
-        void: why the first invalid trial is invalid; missing if all are valid.
-        untested: trials whose fault had no effect. They have no failover time and no overlap.
-    """
-    trials = trials.assign(overlap_s=trials["overlap_s"].mask(trials["untested"]))
-    grouped = GroupedTrials(trials, SYSTEM_COLUMNS)
-    leaderless = tabulate_cells(grouped, LEADERLESS)
-    tally = tally_systems(trials).droplevel("dead")
-    return make_summary(trials, SYSTEM_COLUMNS).assign(
-        least=leaderless["least"],
-        most=leaderless["most"],
-        outage=tabulate_cells(grouped, OUTAGE)["value"],
-        requests=tabulate_cells(grouped, REQUESTS)["value"],
-        split=tally["ended_with_two"],
-        untested=tally["untested"],
-        no_leader=tally["ended_leaderless"],
-        late=tally["stale_acts"],
-        accepted=tally["stale_accepted"],
-        lost=tally["acked_lost"],
-        waited=tally["leaderless_for_s"],
-        void=tally["invalid_reason"],
-    )

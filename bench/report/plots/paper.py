@@ -20,7 +20,7 @@ from bench._support.shared_paths import share_text, sharing
 from bench.plotting.figure_style_and_save import FIGURE_STYLE, save_figure
 from bench.plotting.missing_glyphs import collect_missing_glyphs
 from bench.report.data.figure_subsets import select_by_size
-from bench.report.data.measures import FAILOVER, LATENCY, MESSAGES, TIME, Measure
+from bench.report.data.measures import FAILOVER, LATENCY, LEADERLESS, MESSAGES, TIME, Measure
 from bench.report.data.results import Results
 from bench.report.data.winners import list_winner_measures
 from bench.report.plots.drawing.panel import Look
@@ -40,7 +40,7 @@ from bench.report.plots.latex import (
 from bench.report.plots.paper_versions import Excerpt, list_paper_versions
 from bench.report.table.by_axis import AxisTable
 from bench.report.table.questions import list_size_tables, list_sweep_tables, tabulate_by_size
-from bench.report.table.system_cells import list_system_cells
+from bench.report.table.system_cells import SystemCell, list_system_cells
 from bench.trial.faults.spec import read_fault
 
 WIDTH = 3.33  # inches: a column of ACM; one of IEEE has 3.5
@@ -204,11 +204,7 @@ def choose_systems(systems: Results) -> dict[str, pd.DataFrame]:
     """
     if systems.finished.empty:
         return {}
-    cells = systems.system_summary.reset_index()
-    judged = list_system_cells(systems)  # in the same order
-    cells["two"] = [cell.ending.overlap_s for cell in judged]
-    cells["share"] = [cell.ending.frequency for cell in judged]
-    cells["two_leaders"] = [describe_two_leaders(cell) for cell in judged]
+    cells = pd.DataFrame(map(_read_system, list_system_cells(systems)))
     cells = cells[cells["valid"] > 0]
     cells = cells[cells["parameters"] == ""]
     usual_n = cells["n"].mode().min()
@@ -226,6 +222,22 @@ def choose_systems(systems: Results) -> dict[str, pd.DataFrame]:
         mine = mine.assign(nobody=nobody, two=two, both=nobody + two)
         found[fault] = mine.sort_values(["fails", "both"])
     return found
+
+
+def _read_system(cell: SystemCell) -> dict[str, Any]:
+    leaderless = cell.estimates[LEADERLESS]
+    return {
+        **cell.key._asdict(),
+        "valid": cell.ending.trials,
+        "elected": cell.ending.elected,
+        "fails": cell.fails,
+        "leaderless": leaderless.value,
+        "least": leaderless.least,
+        "most": leaderless.most,
+        "two": cell.ending.overlap_s,
+        "share": cell.ending.frequency,
+        "two_leaders": describe_two_leaders(cell),
+    }
 
 
 def plot_systems(mine: pd.DataFrame) -> Figure:

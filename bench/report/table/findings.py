@@ -54,7 +54,9 @@ def list_findings(book: Results) -> list[Finding]:
     if chart is None or book.valid.empty:
         return []
     findings = describe_chart(chart)
-    if spurious := list(describe_spurious_elections(book)):
+    overview = make_overview(book)
+    assert overview is not None
+    if spurious := list(describe_spurious_elections(overview)):
         findings.insert(0, Finding("Stability", "\n".join(spurious)))
     if messages := [*_describe_messages(book), *_describe_idle_traffic(book)]:
         findings.insert(0, Finding(MESSAGES.name, "\n".join(messages)))

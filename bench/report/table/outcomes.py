@@ -1,7 +1,8 @@
 """List what went wrong in each cell. Every table and sentence on failures reads this list."""
 
 import math
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
+from functools import cache
 from typing import NamedTuple
 
 import numpy as np
@@ -49,10 +50,11 @@ class Cases(NamedTuple):
     """The trials of a cell that have one symptom."""
 
     numbers: Values = np.empty(0, dtype=int)  # as `trace` takes them
-    # How long an outage or two leaders lasted in these trials
+    # How long these trials had two leaders or, under any other symptom, downtime
     median_s: float = math.nan
     longest_s: float = math.nan
     lasting: int = 0  # trials that still had two leaders when they ended
+    most_elections: float = math.nan  # the spurious ones of the worst trial
 
 
 class Ending(NamedTuple):
@@ -178,11 +180,6 @@ class Ending(NamedTuple):
         return format_length(self.overlap_s, self.has_slow_links) if self.overlap_s > 0 else ""
 
 
-def count_symptom(endings: Collection[Ending], symptom: Symptom) -> int:
-    """Count the trials of some cells that have a symptom."""
-    return sum(ending.count_trials(symptom) for ending in endings)
-
-
 def format_length(seconds: float, has_slow_links: bool) -> str:
     """Format a time with its unit; on slow links, without fractions of a millisecond."""
     has_fraction = seconds < 0.1
@@ -216,23 +213,22 @@ def list_endings(results: Results) -> dict[CellKey, Ending]:
     """Return the ending of each cell that has valid trials."""
     valid = results.valid
     counted = {name: marks.to_numpy(bool) for name, marks in _mark_counted(valid).items()}
-    names = ("trial", "real", "no_majority", "overlap_anywhere", "downtime_s")
-    columns = {name: valid[name].to_numpy() for name in names}
-    places = valid["outcome"].cat.codes.to_numpy()  # in `WORST_FIRST`
+    has_symptom = {it: mark_symptoms(valid, it).to_numpy() for it in Symptom}
+    has_two = mark_symptoms(valid, *TWO_LEADERS).to_numpy()
     is_lasting = (mark_lasting(valid) & ~valid["real"]).to_numpy()
     is_wrong = _mark_wrong(valid).to_numpy()
     has_slow_links = mark_slow_links(valid).to_numpy()
-    has_two = mark_symptoms(valid, *TWO_LEADERS).to_numpy()
-    has_symptom = {it: mark_symptoms(valid, it).to_numpy() for it in Symptom}
+    places = valid["outcome"].cat.codes.to_numpy()  # in `WORST_FIRST`
+    column = cache(lambda name: valid[name].to_numpy())
 
     def collect(symptom: Symptom, rows: Values) -> Cases:
-        numbers = np.sort(columns["trial"][rows])
-        if symptom in TWO_LEADERS:
-            lengths = _measure_lengths(columns["overlap_anywhere"][rows])
-            return Cases(numbers, *lengths, int(is_lasting[rows].sum()))
-        if symptom is Symptom.OUTAGE:
-            return Cases(numbers, *_measure_lengths(columns["downtime_s"][rows]))
-        return Cases(numbers)
+        length = "overlap_anywhere" if symptom in TWO_LEADERS else "downtime_s"
+        return Cases(
+            np.sort(column("trial")[rows]),
+            *_measure_lengths(column(length)[rows]),
+            lasting=int(is_lasting[rows].sum()),
+            most_elections=column("spurious_elections")[rows].max(),
+        )
 
     endings = {}
     for key, rows in group_trials(valid).items():
@@ -240,9 +236,9 @@ def list_endings(results: Results) -> dict[CellKey, Ending]:
         affected = rows[places[rows] == worst]
         marked = {it: rows[marks[rows]] for it, marks in has_symptom.items()}
         # A real system has one outcome a cell
-        timed = affected if columns["real"][rows[0]] else rows[has_two[rows]]
+        timed = affected if column("real")[rows[0]] else rows[has_two[rows]]
         # A cell that never had two leaders had them for 0 ms, if that was measured
-        overlaps = columns["overlap_anywhere"][timed if len(timed) else rows]
+        overlaps = column("overlap_anywhere")[timed if len(timed) else rows]
         median, longest = _measure_lengths(overlaps)
         endings[CellKey(*key)] = Ending(
             outcome=WORST_FIRST[worst],
@@ -252,7 +248,7 @@ def list_endings(results: Results) -> dict[CellKey, Ending]:
             longest_overlap_s=longest,
             symptoms={it: collect(it, own) for it, own in marked.items() if len(own)},
             is_wrong=bool(is_wrong[rows].any()),
-            lacks_majority=bool(columns["no_majority"][rows].any()),
+            lacks_majority=bool(column("no_majority")[rows].any()),
             has_slow_links=bool(has_slow_links[rows].all()),
             **{name: int(marks[rows].sum()) for name, marks in counted.items()},
         )

@@ -22,7 +22,7 @@ from bench.report.narrative.run_metadata import (
     format_unfinished,
     shorten_run_path,
 )
-from bench.report.table.outcomes import count_symptom, list_endings
+from bench.report.table.outcomes import list_endings
 from bench.trial.execution_record import StopReason
 from bench.trial.format_names_and_units import fault_title, format_availability, name_some
 from bench.trial.judge_election import PERIODIC_HINT
@@ -208,10 +208,9 @@ def explain_no_leader(results: Results) -> str:
         why = "all reached the horizon before quiescence"
         return f"{nobody}: {why}; if they are only slow, allow more time with --horizon"
     endings = list_endings(results).values()
-    counts = [
-        f"{it.value} in {count:,}" for it in OUTCOMES if (count := count_symptom(endings, it))
-    ]
-    return f"{nobody}: {', '.join(counts)}" if counts else nobody
+    counts = {it.value: sum(ending.count_trials(it) for ending in endings) for it in OUTCOMES}
+    seen = ", ".join(f"{word} in {count:,}" for word, count in counts.items() if count)
+    return f"{nobody}: {seen}" if seen else nobody
 
 
 def describe_violations(results: Results) -> str:

@@ -5,9 +5,10 @@ from typing import Any
 
 import pytest
 
+from bench.report.data.measures import LEADERLESS
 from bench.report.data.results import Results
 from bench.report.data.statistic import median_interval
-from bench.report.data.summary_frames import make_system_summary
+from bench.report.table.system_cells import list_system_cells
 from bench.trial.row import CLOCK_SET
 from bench.trial.tolerated_failure_rate import is_tolerable_rate
 from tests.helpers.fake_runs import make_trial, read
@@ -66,7 +67,7 @@ def test_a_system_whose_clock_jumped_is_in_no_average(tmp_path: Path) -> None:
     rows[0].error, rows[0].leaderless_s = f"{CLOCK_SET} by 60.00 s", 61.0
     results = read(tmp_path / "r", rows)
     assert results.left_out.endswith(f": 1 {CLOCK_SET} by 60.00 s")
-    assert make_system_summary(results.trials)["most"].tolist() == [1.002]
+    assert [it.estimates[LEADERLESS].most for it in list_system_cells(results.systems)] == [1.002]
 
 
 def test_bad_luck_excuses_few_failures() -> None:

@@ -23,6 +23,7 @@ from bench.report.compare.compare import compare_results
 from bench.report.compare.comparison import COMPARED, STALE_LEADER
 from bench.report.compare.output import describe_changes
 from bench.report.compare.paired_cells import overlay_runs
+from bench.report.data.classification import UNELECTED
 from bench.report.data.load import load_results
 from bench.report.data.measures import FAILOVER, HOPS, LEADERLESS
 from bench.report.page.all_cells import tabulate_everything
@@ -52,7 +53,7 @@ from tests.tools.fuzz_claims.made import Run, write
 
 pytestmark = pytest.mark.usefixtures("no_figures")
 OUTCOME = "|".join(outcome.value for outcome in Outcome if outcome is not Outcome.ONE_LEADER)
-UNFINISHED = (Outcome.NO_LEADER.value, Outcome.DISAGREEMENT.value)
+UNFINISHED = [symptom.value for symptom in UNELECTED]
 BOLD = "<b>"  # before the text of a cell
 INTERVAL = r" \(\S+–.*?\)"
 CONSOLE = Console(width=4000, force_terminal=True, color_system="standard")
@@ -281,7 +282,10 @@ def check_figure(results, said):
         for label, head, text in table.algorithm_cells:
             if number(text):
                 value = re.sub(r" ms\b| detector|, .*", "", text)
-                printed[rows[head], label, f"stale {value}" if "stale leader" in text else value] += 1
+                if value == "0" and (outage := re.search(r"outage in (\d+) of (\d+), median ([\d.]+)", text)):
+                    value = outage.expand(r"\3 in \1/\2")
+                is_stale = "stale leader" in text and "split brain" not in text
+                printed[rows[head], label, f"stale {value}" if is_stale else value] += 1
     if printed:
         assert printed <= Counter(read_figure(plot_failure_patterns(results.textbook)))
 
@@ -386,7 +390,7 @@ def check_latex_by_size(results, said):
                 patterns.update((label, fact) for fact in list_facts([text]))
             elif head == "two leaders in total, worst trial":  # of which a paper has the median
                 patterns.update((label, fact) for fact in re.findall(OUTCOME, text))
-            elif head == "unfinished" and number(text):
+            elif head == "unfinished" and re.search(r"\d of \d", text):
                 unfinished.add(label)
     assert overview <= typeset
     with_simulated = typeset + count_latex_facts(list_algorithm_tables(results.textbook.simulation))

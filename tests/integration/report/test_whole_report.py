@@ -168,7 +168,7 @@ LOST: dict[str, Any] = {"fault": "crash:rank=2", "faults_planned": 1, "faults_fi
         ([make_trial(0, stop="horizon", verdict="unknown")], "allow more time with --horizon"),
         ([make_trial(0, stop="error", verdict="unknown", error="boom")], "an exception in 1 trial: boom"),
         ([make_trial(0, **LOST)], "; choose another target"),
-        ([make_trial(0, verdict="split", elect_s=None, agree_s=None)], "1 ended in disagreement"),
+        ([make_trial(0, verdict="split", elect_s=None, agree_s=None)], "disagreement in 1"),
     ],
 )
 def test_a_run_without_finished_trials_says_why_and_what_to_change(
@@ -235,8 +235,8 @@ def test_an_error_of_ours_is_told_from_a_result(tmp_path: Path) -> None:
     rows.append(noticed(3, "ring", fault=PAUSE, verdict="split", within_model=False))
     text = build_report(write_run(tmp_path / "r", rows)).read_text()
     assert 'class="alarm"' not in text
-    assert row_of(text, "everything", "Ring")["What went wrong"] == "1 ended in disagreement (trial 3)"
-    assert row_of(text, "everything", "Bully")["What went wrong"] == "—"
+    assert row_of(text, "everything", "Ring")["What went wrong"] == "disagreement in 1 of 1 (trial 3)"
+    assert row_of(text, "everything", "Bully")["What went wrong"] == "split brain in 3 of 3 (trials 0, 1, 2)"
     rows.append(noticed(4, fault=PAUSE, violations=2))
     results = read(tmp_path / "s", rows)
     told = describe_violations(results)

@@ -11,7 +11,7 @@ from matplotlib.figure import Figure
 from msgspec.structs import replace
 
 from bench.engines.simulate.recording import record
-from bench.report.data.classification import Outcome
+from bench.report.data.classification import UNELECTED, Outcome
 from bench.report.plots.timeline import Strip
 from bench.trace.diagram import CRASH_COLOUR
 from bench.trace.gif import draw_step, place_nodes
@@ -86,7 +86,7 @@ def test_the_player_has_the_two_leaders_of_the_row(algorithm, fault, rep):
     if not names:
         # Two leaders of one term need not lead at the same time
         assert outcome not in ("split brain", "stale leader") or "violation" in playback.jumps
-    elif outcome in ("no leader", "disagreement", "aborted"):  # which hide a stale leader
+    elif outcome in (symptom.value for symptom in UNELECTED):  # which hide a stale leader
         assert names == {"stale leader"}
     elif isinstance(outcome, str):  # an invalid trial has none
         assert names == {outcome}

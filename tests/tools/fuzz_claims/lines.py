@@ -192,27 +192,34 @@ def is_served(row: Row) -> bool:
 
 def is_reason(text: str, rows: list[Row]) -> bool:
     """Whether the numbers of trials are right that ended in an error, without a leader or with several."""
+
+    def count(words: str) -> int:
+        return sum(int(number.replace(",", "")) for number in re.findall(words, text))
+
+    leaderless, early, disagreeing = (
+        count(rf"{word} in ([\d,]+) of") for word in ("no leader", "failed first election", "disagreement")
+    )
     if rows and is_real(rows[0]):
+        # Split brain stands for a trial that ended with several leaders
         lacking = sum(row["verdict"] != "elected" for row in rows)
-        if lacking:
-            return text == f"{lacking:,} had no single leader when the trial ended"
-        untested = sum(not had_effect(row) for row in rows)
-        return text == (f"{untested:,} not tested" if untested else "—")
+        is_explained = leaderless + early <= lacking <= leaderless + early + count(r"split brain in ([\d,]+) of")
+        return is_explained and count(r"([\d,]+) not tested") == sum(not had_effect(row) for row in rows)
     unserved = [row for row in rows if not is_served(row)]
-    unsettled = [row for row in rows if is_served(row) and row["verdict"] != "elected"]
-    ends = {
-        "ended in an error": sum(row["stop"] == "error" for row in rows),
-        "ended without a leader": len(unserved),
-        "ended in disagreement": sum(
-            not (row.get("guard") or row["stop"] == "error" or row.get("livelock") in TRUE) for row in unsettled
-        ),
-    }
-    for words, count in ends.items():
-        found = re.search(rf"([\d,]+) {words}", text)
-        said = int(found[1].replace(",", "")) if found else 0
-        if said != count:
-            return False
-    return True
+    unsettled = [
+        row
+        for row in rows
+        if is_served(row) and row["verdict"] != "elected" and row["stop"] != "error" and not row.get("guard")
+        if row.get("livelock") not in TRUE and row.get("agreed_at_stop") not in TRUE
+    ]
+    before_fault = [
+        row for row in (*unserved, *unsettled) if int(row["faults_planned"]) > int(row["faults_fired"]) == 0
+    ]
+    return (count(r"([\d,]+) ended in an error"), leaderless, disagreeing, early) == (
+        sum(row["stop"] == "error" for row in rows),
+        sum(row not in before_fault for row in unserved),
+        sum(row not in before_fault for row in unsettled),
+        len(before_fault),
+    )
 
 
 def is_with_range(text: str, rows: list[Row]) -> bool:

@@ -158,10 +158,7 @@ def list_trials(panel: Panel, point: Point) -> Values:
 
 def is_crossed(point: Point) -> bool:
     """Return whether a point has no value because too many of its trials failed."""
-    ending = point.cell.ending
-    return point.cell.is_leaderless or (
-        not point.cell.has_value and 2 * ending.elected < ending.trials
-    )
+    return point.cell.has_failed
 
 
 def _is_hollow(point: Point) -> bool:

@@ -3,7 +3,11 @@
 The tests compare whole rows of each table, so a new column fails until it has a value here.
 """
 
+import pandas as pd
+
 from bench.report.data.figure_subsets import count_messages_by_kind, find_largest_size
+from bench.report.data.measures import LEADERLESS, OUTAGE, REQUESTS
+from bench.report.table.system_cells import list_system_cells
 from tests.helpers.fake_runs import HEARTBEAT
 from tests.helpers.written_runs import FAILED, KILLED, plain, run_of, system_trials, trials
 
@@ -124,7 +128,7 @@ def test_the_interval_of_a_time_is_over_rounds_if_there_are_enough(tmp_path) -> 
     assert plain(run.summary["latency_high"]) == [7, 5, None]
 
 
-def test_the_summary_of_a_real_system(tmp_path) -> None:
+def test_the_cells_of_a_real_system(tmp_path) -> None:
     run = run_of(
         tmp_path / "run",
         system_trials(leaderless_s=times(1), outage_s=times(2), idle_requests_s=times(3), acked_lost=1),
@@ -135,26 +139,24 @@ def test_the_summary_of_a_real_system(tmp_path) -> None:
         system_trials(verdict="split", stop="error", error=["first", "second"], stale_acts=999),
         system_trials("consul"),
     )
-    summary = run.system_summary
-    own = [*summary.columns.difference(run.summary.columns), "split", "no_leader", "outside_model", "no_quorum"]
-    assert [*summary.index] == [("etcd", "", 3, "leader-crash"), ("consul", "", 3, "leader-crash")]
-    assert plain(summary[own]) == {
-        "least": [1, 1],
-        "most": [21, 1],
-        "outage": [12, None],
-        "requests": [18, None],
-        "split": [1, 0],
-        "no_leader": [2 + 1, 0],
-        "waited": [9.8, None],
-        "late": [30, None],
-        "accepted": [20, None],
-        "lost": [11 + 4, None],
-        "void": ["first", None],
+    cells = list_system_cells(run.systems)
+    assert [cell.key.algorithm for cell in cells] == ["etcd", "consul"]
+    ranges = [(cell.estimates[LEADERLESS].least, cell.estimates[LEADERLESS].most) for cell in cells]
+    assert ranges == [(1, 21), (1, 1)]
+    medians = [[cell.estimates[it].value for it in (OUTAGE, REQUESTS)] for cell in cells]
+    assert plain(medians) == [[12, 18], [None, None]]
+    assert plain(pd.DataFrame([cell.tally for cell in cells])) == {
+        "trials": [19, 1],
         "untested": [0, 0],
-        "outside_model": [0, 0],
-        "no_quorum": [0, 0],
+        "ended_with_two": [1, 0],
+        "ended_leaderless": [2 + 1, 0],
+        "with_two_for_s": [0, None],
+        "leaderless_for_s": [9.8, None],
+        "stale_acts": [30, None],
+        "stale_accepted": [20, None],
+        "acked_lost": [11 + 4, None],
+        "invalid_reason": ["first", None],
     }
-    assert run.textbook.system_summary.empty
 
 
 def test_what_is_taken_at_the_largest_size(tmp_path) -> None:

@@ -156,7 +156,7 @@ def plant(monkeypatch: pytest.MonkeyPatch, where: str, right: str, wrong: str) -
 def test_a_wrong_claim_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     """Two faults are planted: moments with two leaders are overlooked, and a mean stands for a median."""
     two = Run((Group(fault=HANG, trials=30, two=11),))
-    plant(monkeypatch, "bench.report.data.load:classify_trials", 'anywhere"] > 0', 'anywhere"] > 1')
+    plant(monkeypatch, "bench.report.data.classification:_find_symptoms", 'anywhere"] > 0', 'anywhere"] > 1')
     assert "it was tested" in [finding.reason for finding in examine(two)]
     monkeypatch.undo()
     monkeypatch.setattr("bench.report.data.statistic.median", fmean)

@@ -31,7 +31,7 @@ def test_raft_livelocks_in_a_chain_although_it_ends_with_a_leader(tmp_path: Path
 def test_the_report_names_a_livelock(fault: str, is_named: bool, tmp_path: Path) -> None:
     run_cuts(tmp_path, fault)
     results = load_results(tmp_path / "run")
-    assert ("in a livelock" in str(tabulate_everything(results).rows)) == is_named
+    assert ("livelock in 1 of 1" in str(tabulate_everything(results).rows)) == is_named
     assert ("Livelock: Raft" in str(summary_table(results).caption)) == is_named
 
 
