@@ -13,6 +13,7 @@ from algorithms.model import Effect, Message, Node, Periodic, Position
 from bench.engines.base.handler_errors import make_node
 from bench.engines.base.node_factory import node_maker, seed_process
 from bench.engines.base.node_runtime import NodeRuntime
+from bench.engines.simulate.running_traffic import RunningTraffic
 from bench.trial.execution_record import Execution, Monitor, is_background, kinds_of
 from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.faults.plan import Plan
@@ -22,7 +23,6 @@ from bench.trial.network.latency import (
     default_latency_bound,
     make_sampler,
 )
-from bench.trial.outage_traffic import OutageTraffic
 from bench.trial.scenario import Scenario
 
 encode = msgspec.msgpack.Encoder().encode
@@ -206,22 +206,10 @@ class SimulationState:
         self.max_depth = 0
         self.depths = [0] * n
         self.sent_by = [0] * n  # without heartbeats
-        self.outage_traffic = OutageTraffic()
-        # The heartbeats and suspicions of the latest instant, which are not in `outage_traffic` yet
-        self.instant = self.now
-        self.instant_heartbeats = 0
+        self.outage_traffic = RunningTraffic(self.now)
         self.rate_guard = RateGuard(self.scenario, self.now)
         self.draws: dict[Position, dict[Message, int]] = {}
         self.monitor.begin()
-
-    def end_instant(self, last_change: int) -> None:
-        """Move the heartbeats of the latest instant to `outage_traffic`.
-
-        Whether a leader serves has stayed the same since `last_change` (ns). So all heartbeats
-        since then share one entry, and a long trial needs no more memory than a short one.
-        """
-        self.outage_traffic.heartbeats[min(self.instant, last_change)] += self.instant_heartbeats
-        self.instant_heartbeats = 0
 
     # -- guards ------------------------------------------------------------------------------------
 
