@@ -13,7 +13,8 @@ import sys
 import threading
 import time
 import warnings
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator
+from contextlib import contextmanager
 from importlib import import_module
 from importlib.machinery import ExtensionFileLoader
 from types import ModuleType
@@ -32,7 +33,7 @@ _one_at_a_time = threading.RLock()
 
 
 class Machine:
-    """The context of a node's steps.
+    """What a program has to itself.
 
     Attributes:
         packages: the top-level names of the modules of which this node has its own instances.
@@ -78,47 +79,65 @@ class Machine:
         finally:
             sys.path[:] = path  # what the files add to it is there since they were first loaded
 
-    def __enter__(self) -> None:
-        _one_at_a_time.acquire()
-        for name in self.shared:
-            sys.modules.pop(name, None)
-        sys.modules.update(self.modules)
-        self.module_count = len(sys.modules)
+    @contextmanager
+    def stepping(self) -> Iterator[None]:
+        """Let the program run within this block."""
+        # Warnings are off as in a node process, so that a caller's filters do not change a program
+        quiet = warnings.catch_warnings(action="ignore")
+        with _one_at_a_time, self.own_modules(), self.own_functions(), self.own_loop(), quiet:
+            Machine.running = self
+            with self.guard:
+                yield
 
-        RedirectedRandom.running = self.rng
-        redirect(GLOBAL_RNGS)
-        self.replaced = [(space, {name: space[name] for name in ours}) for space, ours in REPLACED]
-        for space, ours in REPLACED:
-            space.update(ours)
-
-        # A notebook has a loop of its own
-        self.outer_loop = asyncio._get_running_loop()
-        self.outer_hooks = sys.get_asyncgen_hooks()
-        asyncio._set_running_loop(self.loop)
-        sys.set_asyncgen_hooks(None, self.loop.finish_generator)
-        # As in a node process, and so that the filters of a caller do not change the program
-        self.quiet = warnings.catch_warnings(action="ignore")
-        self.quiet.__enter__()
-        Machine.running = self
-        self.guard.__enter__()
-
-    def __exit__(self, *raised: Any) -> None:
+    @contextmanager
+    def own_modules(self) -> Iterator[None]:
+        swap_modules(self.shared, self.modules)
+        count = len(sys.modules)
         try:
-            self.guard.__exit__(*raised)
+            yield
         finally:
-            self.quiet.__exit__(*raised)
-            sys.set_asyncgen_hooks(*self.outer_hooks)
-            asyncio._set_running_loop(self.outer_loop)
-            for space, real in self.replaced:
+            if len(sys.modules) != count:  # the program has imported something
+                self.modules = self.find_modules()
+            swap_modules(self.modules, self.shared)
+
+    @contextmanager
+    def own_functions(self) -> Iterator[None]:
+        """Replace the clocks, the random numbers and the other functions of `REPLACED`."""
+        before = [(space, {name: space[name] for name in ours}) for space, ours in REPLACED]
+        RedirectedRandom.running = self.rng
+        try:
+            redirect(GLOBAL_RNGS)
+            for space, ours in REPLACED:
+                space.update(ours)
+            yield
+        finally:
+            for space, real in before:
                 space.update(real)
             end_redirection(GLOBAL_RNGS)
 
-            if len(sys.modules) != self.module_count:  # the program has imported something
-                self.modules = self.find_modules()
-            for name in self.modules:
-                sys.modules.pop(name, None)
-            sys.modules.update(self.shared)
-            _one_at_a_time.release()
+    @contextmanager
+    def own_loop(self) -> Iterator[None]:
+        """Make the node's loop the running one, in place of any other, such as a notebook's."""
+        outer_loop: Any = asyncio._get_running_loop()
+        outer_task = asyncio.current_task() if outer_loop else None
+        outer_hooks = sys.get_asyncgen_hooks()
+        if outer_task is not None:
+            asyncio._leave_task(outer_loop, outer_task)
+        try:
+            asyncio._set_running_loop(self.loop)
+            sys.set_asyncgen_hooks(None, self.loop.finish_generator)
+            yield
+        finally:
+            sys.set_asyncgen_hooks(*outer_hooks)
+            asyncio._set_running_loop(outer_loop)
+            if outer_task is not None:
+                asyncio._enter_task(outer_loop, outer_task)
+
+
+def swap_modules(old: Iterable[str], new: dict[str, ModuleType]) -> None:
+    for name in old:
+        sys.modules.pop(name, None)
+    sys.modules.update(new)
 
 
 # -- what a step replaces ------------------------------------------------------------------------

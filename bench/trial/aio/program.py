@@ -6,8 +6,8 @@ import io
 import logging
 import shutil
 from collections import deque
-from collections.abc import Callable, Hashable, Sequence
-from contextlib import redirect_stderr, redirect_stdout, suppress
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
 from functools import partial
 from operator import attrgetter
 from random import Random
@@ -23,7 +23,9 @@ from bench.trial.aio.adapter import AsyncioNode
 from bench.trial.aio.machine import UPTIME_S, Machine
 from bench.trial.aio.network import EventLoop
 from bench.trial.aio.packets import NO_REQUEST, OTHER, Header, Kinds, Packet, What, name_kind
+from bench.trial.aio.scheduler import UNCATCHABLE
 from bench.trial.aio.sockets import OWN_NAMES, name_host
+from bench.trial.loader.io_guard import Refusal
 from bench.trial.loader.tracebacks import find_user_line, name_error
 from bench.trial.loader.user_modules import package_of
 
@@ -87,7 +89,7 @@ class Program:
         self.loop = EventLoop(self, first_connection)  # type: ignore[abstract]  # see `REAL_IO`
         self.machine = Machine(self.loop, node.rng, self.packages, self.sleep)
         self.read_clock()
-        with self.machine:
+        with self.machine.stepping():
             module = self.machine.load(description.adapter.__module__)
             self.adapter_class = attrgetter(description.adapter.__qualname__)(module)
             description.prepare(self.adapter_class)
@@ -129,7 +131,7 @@ class Program:
         """Handle an event, and run the program until all of its tasks wait."""
         loop = self.loop
         self.read_clock()
-        with self.machine:
+        with self.machine.stepping():
             event()
             loop.run_ready()
             loop.flush()
@@ -309,17 +311,14 @@ class Program:
         """
         loop = self.loop
         self.machine.guard.is_sealed = True
-        disabled = logging.root.manager.disable
-        logging.disable()
-        with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()), self.machine:
+        with discarding_output(), self.machine.stepping():
             for stream in list(loop.streams.values()):
                 stream.fail(None)
             for _ in range(MAX_CANCELLATIONS):
                 for task in list(loop.tasks):
                     task.cancel()
-                with suppress(BaseException):
+                with suppress(Refusal, SystemExit, *UNCATCHABLE):
                     loop.run_ready()
-        logging.disable(disabled)
         loop.is_over = True
         for task in loop.tasks:
             # It catches everything. If Python ever closed it, it might run on without a loop
@@ -329,6 +328,17 @@ class Program:
         self.node.effects.clear()
         if self.directory:
             shutil.rmtree(self.directory, ignore_errors=True)
+
+
+@contextmanager
+def discarding_output() -> Iterator[None]:
+    disabled = logging.root.manager.disable
+    logging.disable()
+    try:
+        with redirect_stdout(io.StringIO()), redirect_stderr(io.StringIO()):
+            yield
+    finally:
+        logging.disable(disabled)
 
 
 def find_first_cause(error: BaseException) -> BaseException:
