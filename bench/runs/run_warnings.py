@@ -8,8 +8,8 @@ from algorithms.effects import NOTE_SEPARATOR
 from bench._support.plural import pluralize
 from bench.engines.base.handler_errors import identify_error
 from bench.engines.base.interface import Planned
+from bench.engines.simulate.asyncio_probes import explain_slow_links
 from bench.engines.simulate.nontermination import diagnose_nontermination
-from bench.engines.simulate.slow_links import explain_slow_links
 from bench.runs.storage.manifest import Excluded
 from bench.trial.detector_choice import MAX_DIRECT_NODES, hits_single_links
 from bench.trial.execution_record import StopReason, TrialVerdict

@@ -16,7 +16,7 @@ from bench.trial.execution_record import Execution, StopReason
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import Fault
 from bench.trial.limits import BEYOND_LIMIT
-from bench.trial.resolve import is_users_code
+from bench.trial.resolve import is_users_code, runs_asyncio
 from bench.trial.scenario import Scenario
 
 MAX_ATTEMPTS = 3  # at a trial that something outside the suite disturbs
@@ -53,7 +53,10 @@ def without_faults(scenario: Scenario) -> Scenario:
 
 def choose_warm_up(scenario: Scenario) -> Scenario | None:
     """Return the unrecorded trial that cold processes run before this one, if it needs one."""
-    if scenario.virtual_clock and is_users_code(scenario.algorithm):
+    # A program starts anew in each trial, so only its libraries can be warm. Repeating each trial
+    # with a crash would double the time of a run
+    has_handlers = is_users_code(scenario.algorithm) and not runs_asyncio(scenario.node_class)
+    if scenario.virtual_clock and has_handlers:
         return scenario  # this also reaches the handlers of its faults, and waits for no timeout
     if scenario.plan.settled:
         return None  # its set-up is an election

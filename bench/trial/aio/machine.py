@@ -84,10 +84,15 @@ class Machine:
         """Let the program run within this block."""
         # Warnings are off as in a node process, so that a caller's filters do not change a program
         quiet = warnings.catch_warnings(action="ignore")
-        with _one_at_a_time, self.own_modules(), self.own_functions(), self.own_loop(), quiet:
-            Machine.running = self
-            with self.guard:
-                yield
+        with (
+            _one_at_a_time,
+            self.own_modules(),
+            self.own_functions(),
+            self.own_loop(),
+            quiet,
+            self.guard,
+        ):
+            yield
 
     @contextmanager
     def own_modules(self) -> Iterator[None]:
@@ -105,6 +110,7 @@ class Machine:
         """Replace the clocks, the random numbers and the other functions of `REPLACED`."""
         before = [(space, {name: space[name] for name in ours}) for space, ours in REPLACED]
         RedirectedRandom.running = self.rng
+        Machine.running = self
         try:
             redirect(GLOBAL_RNGS)
             for space, ours in REPLACED:
@@ -114,6 +120,7 @@ class Machine:
             for space, real in before:
                 space.update(real)
             end_redirection(GLOBAL_RNGS)
+            del Machine.running  # or it would keep the program beyond its trial
 
     @contextmanager
     def own_loop(self) -> Iterator[None]:

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from math import inf
 from typing import Any, ClassVar
+from weakref import WeakSet
 
 from msgspec.structs import replace
 
@@ -15,7 +16,7 @@ from algorithms.theorem import PulseInSeconds
 from bench.errors import LoadError
 from bench.trial.aio.adapter import AsyncioNode
 from bench.trial.aio.packets import Kinds
-from bench.trial.aio.program import Description, Disk, Program
+from bench.trial.aio.program import Description, Disk, Program, collect_programs
 from bench.trial.loader.given_class import set_constants
 from bench.trial.loader.import_graph import OURS
 from bench.trial.loader.origin import Origin, origins
@@ -29,6 +30,7 @@ EXAMPLES = {
     "main": "async def main(self), which starts the program",
     "status": "def status(self), which returns the leader and its term",
 }
+_running = WeakSet[Program]()  # the programs of this process that have not ended
 
 
 class ProgramHost(Node):
@@ -46,6 +48,7 @@ class ProgramHost(Node):
     def init(self) -> None:
         self.term = 0
         self._program = Program(self, self._description)
+        _running.add(self._program)
 
     def on_start(self) -> None:
         self._program.start()
@@ -63,6 +66,9 @@ class ProgramHost(Node):
 
     def _release(self) -> None:
         self._program.end()
+        _running.remove(self._program)
+        if not _running:
+            collect_programs()
 
 
 def make_node_class(name: str, adapter: type[AsyncioNode]) -> type[Node]:

@@ -2,9 +2,11 @@
 
 import asyncio
 import ctypes
+import gc
 import io
 import logging
 import shutil
+import warnings
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
@@ -328,6 +330,15 @@ class Program:
         self.node.effects.clear()
         if self.directory:
             shutil.rmtree(self.directory, ignore_errors=True)
+        vars(self).clear()  # so that the program becomes garbage
+
+
+def collect_programs() -> None:
+    """Collect the programs that have ended, and hide what they say of unclosed resources."""
+    # A simulation turns the collector off, so all of its objects are in the youngest generation
+    generation = 2 if gc.isenabled() else 0
+    with discarding_output(), warnings.catch_warnings(action="ignore"):
+        gc.collect(generation)
 
 
 @contextmanager

@@ -14,6 +14,7 @@ from bench.live import session as live
 from bench.live.session import LiveSession, ViewerRequest
 from bench.trial.events import Event
 from bench.trial.execution_record import EventKind
+from tests.helpers.asyncio_programs import VOTE
 from tests.helpers.needs import need_system
 from tests.helpers.waiting import wait_until
 
@@ -142,3 +143,12 @@ def test_the_page_knows_of_no_segment_and_nodes_have_clocks() -> None:
             read_until(session, lambda event: event.what == EventKind.ELECT)
             assert "Ack" not in session.classes
             assert {sent.kind for sent in session.view_model.sent} <= {-1, 0, 1}  # heartbeats, Apply, Holder
+
+
+def test_an_asyncio_program_elects_on_the_page() -> None:
+    session = LiveSession({"algorithms": [VOTE], "nodes": "3"})
+    with closing(session.run()) as running:
+        next(running)
+        read_until(session, lambda event: event.what == EventKind.ELECT)
+        assert "Ask" in session.classes
+        assert "Segment" not in session.classes

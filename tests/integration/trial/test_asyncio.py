@@ -1,0 +1,170 @@
+"""Asyncio programs on real processes, and in the commands."""
+
+import gc
+import os
+import signal
+import subprocess
+import warnings
+
+import election_bench
+import pytest
+
+from bench.engines.processes.launcher_client import LauncherClient
+from bench.trial.faults.catalogue import FAULTS
+from tests import BIN, ROOT
+from tests.conftest import list_examples
+from tests.helpers.asyncio_programs import BALLOT, HEAD, VOTE, simulate
+from tests.helpers.commands import bench
+from tests.helpers.needs import need_linux
+from tests.helpers.virtual_trials import STEP_NS, plan, run_real, run_simulated
+from tests.helpers.waiting import wait_until
+
+HTTP = f"{ROOT / 'tests' / 'user_algorithms' / 'asyncio_http.py'}:Highest"
+RUN = ("run", "-n", "3", "-t", "2", "--no-report", "-o", "run")
+ENGINES = ["simulate", "processes"]
+# The lowest address leads from the start
+FIXED = """
+    async def main(self):
+        {}
+        await asyncio.sleep(60)
+
+    def status(self):
+        return min(self.host, *self.peers), {}
+"""
+
+
+def write_fixed(folder, line, term=1):
+    head = HEAD.replace("from all_nodes import seen\n", "")
+    (folder / "probe.py").write_text(head + FIXED.format(line, term))
+
+
+@pytest.mark.parametrize(
+    "fault", ["leader-crash", "crash-recover:after=1s+write:5ms", "pause:leader,for=1s", "drift:0.2"]
+)
+@pytest.mark.parametrize("algorithm", [VOTE, BALLOT, HTTP], ids=["streams", "datagrams", "aiohttp"])
+def test_both_engines_give_the_same_trial(algorithm, fault):
+    if algorithm == HTTP:
+        pytest.importorskip("aiohttp")
+    if algorithm != VOTE:
+        fault = fault.partition("+")[0]
+    (scenario,) = plan(algorithm, faults=fault, nodes=3)
+    with LauncherClient((algorithm,), fixed_cost_ns=STEP_NS) as launcher:
+        real, _ = run_real(launcher, scenario)
+    simulated, _ = run_simulated(scenario)
+    assert (real.verdict, real.violations, real.error, real.notes) == ("elected", 0, "", "")
+    assert (real.leader, real.term, real.messages) == (simulated.leader, simulated.term, simulated.messages)
+    assert real.downtime_s == pytest.approx(simulated.downtime_s, abs=0.001)
+
+
+def test_an_unclosed_session_of_aiohttp_leaves_no_warning():
+    pytest.importorskip("aiohttp")
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        simulate(HTTP, "leader-crash", n=3, seconds=20)
+        gc.collect()
+    assert caught == []
+
+
+def list_faults():
+    """List the catalogue's faults, with times that suit a timeout of half a second."""
+    examples = dict.fromkeys(it for name in FAULTS for it in list_examples(name))
+    texts = (it.replace("Election", "Ask").replace("rate=10", "rate=1") for it in examples)
+    return [it if it.startswith("write") else it.replace("=2ms", "=700ms").replace("=1ms", "=350ms") for it in texts]
+
+
+@pytest.mark.parametrize("engine", ["simulate", pytest.param("processes", marks=pytest.mark.nightly)])
+def test_every_fault_gives_a_result_or_a_refusal(engine):
+    refusals = []
+    for fault in list_faults():
+        try:
+            (scenario,) = plan(VOTE, faults=fault, horizon="6s")
+        except election_bench.BadInputError as error:
+            refusals.append(str(error))
+            continue
+        if engine == "simulate":
+            row, _ = run_simulated(scenario)
+        else:
+            with LauncherClient((VOTE,)) as launcher:
+                row, _ = run_real(launcher, scenario)
+        assert (row.error, row.notes, row.violations, row.unaccounted) == ("", "", 0, 0), fault
+    assert [it for it in refusals if "applies to recipes" not in it] == []
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize(
+    ("line", "term", "said"),
+    [("socket.socket().bind((self.host, 0))", 1, "socket.bind (probe.py, line 22)"), ("pass", 0, "model = replace(")],
+)
+def test_what_cannot_be_measured_gets_one_line_and_leaves_no_run(tmp_path, engine, line, term, said):
+    write_fixed(tmp_path, line, term)
+    done = bench(*RUN, "-a", "probe.py:Probe", "-e", engine, cwd=tmp_path, code=2)
+    assert said in done.stderr.splitlines()[-1]
+    assert not (tmp_path / "run").exists()
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_a_failed_task_is_shown_once_and_no_directory_remains(tmp_path, engine, monkeypatch):
+    scratch = tmp_path / "scratch"
+    scratch.mkdir()
+    monkeypatch.setenv("TMPDIR", str(scratch))
+    write_fixed(tmp_path, "asyncio.get_running_loop().call_soon(lambda: int(self.directory))")
+    done = bench(*RUN, "-a", "probe.py:Probe", "-e", engine, "-f", "crash:f1,for=1s,crash:f1", cwd=tmp_path)
+    assert done.stderr.count("raised ValueError") == done.stderr.count("(probe.py, line 22)") == 1
+    assert [*scratch.glob("election-bench-*"), *scratch.glob("node-*")] == []
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_no_directory_remains_after_a_kill(tmp_path, engine):
+    need_linux()
+    scratch = tmp_path / "scratch"
+    scratch.mkdir()
+    command = [BIN / "election-bench", *RUN, "-a", VOTE, "-e", engine, "-f", "none:for=1h"]
+    with subprocess.Popen(command, cwd=tmp_path, env=os.environ | {"TMPDIR": str(scratch)}) as process:
+        try:
+            wait_until(lambda: any(scratch.glob("*/node-*/vote")))
+        finally:
+            process.send_signal(signal.SIGKILL)
+    wait_until(lambda: not any(scratch.iterdir()))
+
+
+def test_a_program_that_never_waits_is_stopped_with_its_line(tmp_path):
+    write_fixed(tmp_path, "await asyncio.create_task(asyncio.to_thread(lambda: [0 for _ in iter(int, 1) if False]))")
+    done = bench(*RUN, "-a", "probe.py:Probe", "-e", "simulate", cwd=tmp_path, code=2)
+    assert "for 5 s (probe.py, line 22)" in done.stderr
+
+
+def test_links_that_are_too_slow_for_a_timeout_are_named(tmp_path):
+    words = ("run", "-n", "3", "-t", "1", "--no-report", "-e", "simulate", "--horizon", "3s", "--latency", "70ms")
+    # A request takes two round trips, and may take 250 ms
+    assert "--latency 1ms" in bench(*words, "-a", VOTE, cwd=tmp_path, code=1).stderr
+    write_fixed(tmp_path, "self.status = lambda: (None, 0)")
+    assert "--latency 1ms" not in bench(*words, "-a", "probe.py:Probe", cwd=tmp_path, code=1).stderr
+
+
+def test_a_duration_of_a_parameter_is_seconds_and_a_constant_reaches_every_node(tmp_path, monkeypatch):
+    (tmp_path / "later.py").write_text(
+        "import asyncio\nfrom election_bench import *\nEXTRA = 0\n"
+        "class Later(AsyncioNode):\n"
+        "    heartbeat_s, timeout_s, wait = 0.1, 2, number(0.1, 0, 'until it follows')\n"
+        "    async def main(self):\n"
+        "        await asyncio.sleep(self.wait + EXTRA)\n"
+        "        self.leader = min(self.host, *self.peers)\n"
+        "    def status(self): return self.leader, 1\n"
+    )
+    monkeypatch.syspath_prepend(tmp_path)
+    import later
+
+    later.EXTRA = 1
+    options = {"nodes": 3, "faults": "none", "trials": 1, "engine": "simulate", "out": tmp_path / "run"}
+    results = election_bench.run(algorithms=later.Later, param="later.wait=300ms", **options)
+    assert results.trials["downtime_s"].tolist() == [pytest.approx(1.3, abs=1e-4)]
+
+
+@pytest.mark.parametrize("command", [("verify", "-a"), ("verify", "--conformance"), ("regress", "-a"), ("tune", "-a")])
+def test_commands_that_choose_their_own_faults_refuse_it(tmp_path, command):
+    assert "is an asyncio program" in bench(*command, BALLOT, cwd=tmp_path, code=2).stderr
+
+
+def test_it_runs_under_pytest_benchmark(benchmark):
+    election_bench.benchmark_election(benchmark, VOTE, nodes=3, faults="leader-crash", trials=2)
+    assert benchmark.extra_info["messages_max"] >= 2
