@@ -1,3 +1,4 @@
+# measure_ballot.py
 import json
 
 import ballot

@@ -16,7 +16,7 @@ PROBE_TIMEOUTS = 20  # of the program, for which a probe runs
 
 
 def rehearse_programs(settings: Settings) -> None:
-    """Run one election of each asyncio program, so that a refusal precedes any writing."""
+    """Let each asyncio program elect, so that a refusal precedes any writing."""
     for name, node_class in load_node_classes(settings.names).items():
         if runs_asyncio(node_class):
             grid = next(it for it in settings.grids if name in it.algorithms)
@@ -29,7 +29,9 @@ def rehearse_programs(settings: Settings) -> None:
                 latency=FAST_LINKS,
                 parameters=grid.parameters.get(name, {}),
             )
-            has_any_leader(scenario)
+            # The second election would read any state that the first has left behind
+            if has_any_leader(scenario):
+                has_any_leader(scenario)
 
 
 def explain_slow_links(scenario: Scenario) -> str | None:

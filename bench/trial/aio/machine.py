@@ -6,6 +6,7 @@ and restores that afterwards.
 
 import asyncio
 import atexit
+import logging
 import os
 import random
 import signal
@@ -13,13 +14,14 @@ import sys
 import threading
 import time
 import warnings
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from importlib import import_module
 from importlib.machinery import ExtensionFileLoader
 from types import ModuleType
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Protocol
 
+from bench.trial.aio.files import Files
 from bench.trial.aio.scheduler import Scheduler
 from bench.trial.guards.redirect_rngs import RedirectedRandom, end_redirection, redirect
 from bench.trial.loader.io_guard import IoGuard, find_guard
@@ -29,7 +31,21 @@ from bench.trial.loader.user_modules import UserModuleFinder, package_of
 UPTIME_S = 100_000.0
 BOOT_TIME_S = 1_700_000_000.0  # what `time.time()` showed when the machine booted
 GLOBAL_RNGS = (random._inst,)
+LOG_VARIABLE = "ELECTION_BENCH_LOG"  # if it is set, what programs log is shown
+Attributes = dict[tuple[Any, str], Any]  # values by module or class, and name
 _one_at_a_time = threading.RLock()
+
+
+class Owner(Protocol):
+    """What a machine needs of its program."""
+
+    host: str
+    files: Files
+    packages: frozenset[str]
+
+    def sleep(self, seconds: float) -> None: ...
+
+    def note_exception(self, error: BaseException) -> None: ...
 
 
 class Machine:
@@ -39,24 +55,30 @@ class Machine:
         packages: the top-level names of the modules of which this node has its own instances.
         modules: those instances, by name.
         shared: the instances that the suite has loaded, which a step hides.
+        variables: its own values of some variables of the standard library.
     """
 
     running: ClassVar["Machine"]  # the one whose guard is current
 
-    def __init__(
-        self,
-        loop: Scheduler,
-        rng: random.Random,
-        packages: Collection[str],
-        sleep: Callable[[float], None],
-    ) -> None:
+    def __init__(self, program: Owner, loop: Scheduler, rng: random.Random) -> None:
+        self.program = program
         self.loop = loop
         self.rng = rng
-        self.packages = packages
-        self.sleep = sleep
-        self.guard = IoGuard()
+        self.packages = program.packages
+        self.guard = IoGuard(program.files.watch)
         self.modules = dict[str, ModuleType]()
         self.shared = self.find_modules()
+        self.variables: Attributes = {
+            (os, "environ"): dict(os.environ),
+            (sys, "argv"): sys.argv[:1],
+        }
+        self.log_handlers = list[tuple[logging.Logger, logging.Handler]]()
+
+    def remove_log_handlers(self) -> None:
+        """Take the program's handlers off the loggers, which outlast it."""
+        for logger, handler in self.log_handlers:
+            logger.removeHandler(handler)
+            handler.close()
 
     def find_modules(self) -> dict[str, ModuleType]:
         """Return the loaded modules of the `packages`, but for C code, which loads only once."""
@@ -108,17 +130,16 @@ class Machine:
     @contextmanager
     def own_functions(self) -> Iterator[None]:
         """Replace the clocks, the random numbers and the other functions of `REPLACED`."""
-        before = [(space, {name: space[name] for name in ours}) for space, ours in REPLACED]
         RedirectedRandom.running = self.rng
         Machine.running = self
+        redirect(GLOBAL_RNGS)
+        real = swap_attributes(REPLACED)
+        outer = swap_attributes(self.variables)
         try:
-            redirect(GLOBAL_RNGS)
-            for space, ours in REPLACED:
-                space.update(ours)
             yield
         finally:
-            for space, real in before:
-                space.update(real)
+            self.variables = swap_attributes(outer)
+            swap_attributes(real)
             end_redirection(GLOBAL_RNGS)
             del Machine.running  # or it would keep the program beyond its trial
 
@@ -139,6 +160,14 @@ class Machine:
             asyncio._set_running_loop(outer_loop)
             if outer_task is not None:
                 asyncio._enter_task(outer_loop, outer_task)
+
+
+def swap_attributes(new: Attributes) -> Attributes:
+    """Set some attributes, and return their previous values."""
+    old = {place: getattr(*place) for place in new}
+    for (owner, name), value in new.items():
+        setattr(owner, name, value)
+    return old
 
 
 def swap_modules(old: Iterable[str], new: dict[str, ModuleType]) -> None:
@@ -177,12 +206,31 @@ def in_ns(read: Callable[[Machine], float]) -> Callable[[Machine], int]:
 
 
 def sleep(machine: Machine, seconds: float) -> None:
-    machine.sleep(seconds)
+    machine.program.sleep(seconds)
 
 
-def note_write(machine: Machine, _file: Any) -> None:
-    """Stand in for `os.fsync`, whose time is that of the fault `write` and not of this disk."""
-    machine.guard.has_written = True
+def sync(machine: Machine, _file: Any) -> None:
+    """Take the time of the fault `write`, and not that of this disk."""
+    machine.program.files.has_written = True
+
+
+def emit_log(machine: Machine, _handler: logging.Handler, record: logging.LogRecord) -> None:
+    """Discard a line of the log, since all nodes of all trials would bury the results."""
+    program = machine.program
+    _, error, _ = record.exc_info or (None, None, None)
+    if error is not None and record.levelno >= logging.ERROR:
+        program.note_exception(error)
+    if os.environ.get(LOG_VARIABLE):
+        ms = (machine.loop.seconds - UPTIME_S) * 1e3
+        print(f"{ms:10.3f} ms  {program.host}  {record.getMessage()}", file=sys.stderr)
+
+
+REAL_ADD_HANDLER = logging.Logger.addHandler
+
+
+def add_log_handler(machine: Machine, logger: logging.Logger, handler: logging.Handler) -> None:
+    machine.log_handlers.append((logger, handler))
+    REAL_ADD_HANDLER(logger, handler)
 
 
 def ignore_signal(_machine: Machine, number: int, _handler: Any) -> Any:
@@ -212,25 +260,19 @@ class SeededRandom(random.Random):
         super().seed(random.getrandbits(64) if a is None else a, version)
 
 
-def replace_in(module: ModuleType, **own: Callable[..., Any]) -> tuple[dict[str, Any], Any]:
-    space = vars(module)
-    return space, {name: within_steps(space[name], function) for name, function in own.items()}
+def replace_in(owner: Any, **own: Callable[..., Any]) -> Attributes:
+    return {(owner, name): within_steps(getattr(owner, name), it) for name, it in own.items()}
 
 
-REPLACED = [
-    replace_in(
-        time,
-        monotonic=read_uptime,
-        monotonic_ns=in_ns(read_uptime),
-        perf_counter=read_uptime,
-        perf_counter_ns=in_ns(read_uptime),
-        time=read_date,
-        time_ns=in_ns(read_date),
-        sleep=sleep,
-    ),
-    replace_in(os, fsync=note_write, _exit=raise_exit),
-    replace_in(signal, signal=ignore_signal),
-    replace_in(atexit, register=ignore_exit),
-    replace_in(asyncio, as_completed=as_completed),
-    (vars(random), {"Random": SeededRandom}),
-]
+REPLACED: Attributes = {
+    **replace_in(time, monotonic=read_uptime, monotonic_ns=in_ns(read_uptime)),
+    **replace_in(time, perf_counter=read_uptime, perf_counter_ns=in_ns(read_uptime)),
+    **replace_in(time, time=read_date, time_ns=in_ns(read_date), sleep=sleep),
+    **replace_in(os, fsync=sync, _exit=raise_exit),
+    **replace_in(signal, signal=ignore_signal),
+    **replace_in(atexit, register=ignore_exit),
+    **replace_in(asyncio, as_completed=as_completed),
+    **replace_in(logging.StreamHandler, emit=emit_log),
+    **replace_in(logging.Logger, addHandler=add_log_handler),
+    (random, "Random"): SeededRandom,
+}

@@ -40,6 +40,8 @@ class Host(Timers, Protocol):
 
     def note(self, text: str) -> None: ...
 
+    def note_closed_port(self, port: int) -> None: ...
+
 
 class Endpoint(asyncio.DatagramTransport):
     """A port for datagrams. If it has a `remote` address, it takes them only from there."""
@@ -185,6 +187,8 @@ class EventLoop(Scheduler):
         if header.what == What.DATAGRAM:
             if endpoint := self.endpoints.get(header.target_port):
                 self.call_soon(endpoint.receive, data, there, context=endpoint.context)
+            elif header.target_port not in EPHEMERAL_PORTS:
+                self.node.note_closed_port(header.target_port)
         elif header.what != What.COUNTED:
             connection = Connection((self.host, header.target_port), there, header.connection)
             self.receive_segment(connection, header, data)
@@ -200,6 +204,8 @@ class EventLoop(Scheduler):
             stream.send_new(What.OPEN)
         else:
             reset(self, connection.there[0], header)
+            if asks_to_open:
+                self.node.note_closed_port(header.target_port)
 
     def flush_later(self, stream: Stream) -> None:
         self.unflushed[stream.connection] = stream

@@ -15,6 +15,7 @@ from algorithms.parameter import declared_properties
 from algorithms.theorem import PulseInSeconds
 from bench.errors import LoadError
 from bench.trial.aio.adapter import AsyncioNode
+from bench.trial.aio.files import make_uses
 from bench.trial.aio.packets import Kinds
 from bench.trial.aio.program import Description, Disk, Program, collect_programs
 from bench.trial.loader.given_class import set_constants
@@ -55,7 +56,7 @@ class ProgramHost(Node):
 
     def on_recover(self, record: Message | None) -> None:
         if isinstance(record, Disk):
-            self._program.directory = record.path
+            self._program.files.directory = record.path
         self._program.start()
 
     def on_timeout(self, name: str) -> None:
@@ -90,11 +91,11 @@ def describe_class(adapter: type[AsyncioNode], origin: Origin | None) -> dict[st
     if origin is not None:
         packages.update(map(package_of, find_modules(origin)))
     parameters = {name: in_seconds(it) for name, it in adapter.parameters.items()}
-    prepare = partial(set_given, origin)
+    own = frozenset(packages - OURS)
     return {
         "__module__": __name__,
         "__doc__": adapter.__doc__,
-        "_description": Description(adapter, kinds, frozenset(packages - OURS), prepare),
+        "_description": Description(adapter, kinds, own, make_uses(), partial(set_given, origin)),
         "_uses_directory": uses_directory(adapter),
         "_handlers": dict.fromkeys(kinds.messages, ProgramHost._receive),
         "label": adapter.label,

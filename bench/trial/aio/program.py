@@ -5,9 +5,8 @@ import ctypes
 import gc
 import io
 import logging
-import shutil
 import warnings
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppress
 from functools import partial
@@ -19,9 +18,9 @@ from typing import Any, NamedTuple
 from algorithms.effects import MAX_NOTES, NOTE_SEPARATOR, STATUS_TIMER, Note
 from algorithms.model import Id, Message, Node
 from algorithms.parameter import declared_properties
-from bench._support.host.guard import make_scratch_directory
 from bench.errors import UnsupportedProgramError
 from bench.trial.aio.adapter import AsyncioNode
+from bench.trial.aio.files import Files, Use
 from bench.trial.aio.machine import UPTIME_S, Machine
 from bench.trial.aio.network import EventLoop
 from bench.trial.aio.packets import NO_REQUEST, OTHER, Header, Kinds, Packet, What, name_kind
@@ -53,6 +52,7 @@ class Description(NamedTuple):
     adapter: type[AsyncioNode]
     kinds: Kinds
     packages: frozenset[str]  # see `Machine`
+    file_uses: defaultdict[str, Use]  # see `Files`
     prepare: Callable[[type], None]  # is called with each node's instance of the adapter's class
 
 
@@ -77,11 +77,12 @@ class Program:
         self.hosts = {number: host for host, number in self.ids.items()}
         self.host = self.hosts[node.id]
         self.peers = [host for host in self.ids if host != self.host]
-        self.directory = ""
+        self.files = Files(description.file_uses)
         self.awake_s = 0.0
         self.outputs = deque[tuple[float, Callable[[], None]]]()
         self.packets = list[tuple[Id, Message]]()
         self.said: tuple[Id | None, int] | None = None
+        self.has_had_leader = False
         self.notes = set[str]()
         self.indexes = dict[Hashable, int]()  # of the types that `kind` has returned
         self.main: asyncio.Task[None] | None = None
@@ -89,7 +90,7 @@ class Program:
         # A restarted node must not take the segments of its old connections for new ones
         first_connection = Random(f"{node.view.seed}/connections").getrandbits(15)
         self.loop = EventLoop(self, first_connection)  # type: ignore[abstract]  # see `REAL_IO`
-        self.machine = Machine(self.loop, node.rng, self.packages, self.sleep)
+        self.machine = Machine(self, self.loop, node.rng)
         self.read_clock()
         with self.machine.stepping():
             module = self.machine.load(description.adapter.__module__)
@@ -112,7 +113,7 @@ class Program:
         names = (*node.parameters, *declared_properties(type(node)))
         values = {name: getattr(node, name) for name in names}
         self.adapter: AsyncioNode = self.adapter_class(
-            node.view, self.host, list(self.peers), self.open_directory, **values
+            node.view, self.host, list(self.peers), self.files.open_directory, **values
         )
         self.started_s = self.loop.seconds
         self.main = self.loop.create_task(self.adapter.main())
@@ -177,9 +178,9 @@ class Program:
         """Queue what the program has done: its writes, then its status, then its messages."""
         node = self.node
         outputs = list[Callable[[], None]]()
-        if self.machine.guard.has_written and self.directory:
-            outputs.append(partial(node.save, Disk(self.directory)))
-        self.machine.guard.has_written = False
+        if self.files.has_written and self.files.directory:
+            outputs.append(partial(node.save, Disk(self.files.directory)))
+        self.files.has_written = False
         said = self.ask_status()
         if said != self.said and said is not None:
             self.said = said
@@ -203,10 +204,13 @@ class Program:
         if term != node.term:
             node.term = term
             node.leader = None
-        if leader is None:
-            node.doubt()
-        else:
+        if leader is not None:
+            self.has_had_leader = True
             node.elect(leader, term)
+        elif node.model.election == "implicit":
+            node.decline()
+        else:
+            node.doubt()
 
     def ask_status(self) -> tuple[Id | None, int] | None:
         """Return the id of the leader and the term, or None if the program has not started yet."""
@@ -292,16 +296,16 @@ class Program:
         if self.main is None or not self.main.done() or error is not self.main._exception:
             self.note(f"a task {describe_raised(find_first_cause(error))}")
 
+    def note_closed_port(self, port: int) -> None:
+        """Say that a packet found its port closed, if that may be why there is no leader yet."""
+        has_had_time = self.loop.seconds > self.started_s + self.adapter.heartbeat_s
+        if has_had_time and not self.has_had_leader:
+            self.note(f"it sends to port {port}, on which the receiving node does not listen")
+
     def note(self, text: str) -> None:
         if text not in self.notes and len(self.notes) < MAX_NOTES:
             self.notes.add(text)
             self.node.effects.append(Note(text.replace(NOTE_SEPARATOR, ", ")))
-
-    def open_directory(self) -> str:
-        if not self.directory:
-            self.directory = make_scratch_directory()
-            self.machine.guard.has_written = True  # so that a restart finds it
-        return self.directory
 
     # -- the end of the trial ----------------------------------------------------------------------
 
@@ -328,8 +332,8 @@ class Program:
         for token in loop.tokens:
             token.close()
         self.node.effects.clear()
-        if self.directory:
-            shutil.rmtree(self.directory, ignore_errors=True)
+        self.machine.remove_log_handlers()
+        self.files.remove_directory()
         vars(self).clear()  # so that the program becomes garbage
 
 

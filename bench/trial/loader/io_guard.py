@@ -6,6 +6,7 @@ It rests on Python's audit events, so it guards against accidents and not agains
 import os
 import sys
 import threading
+from collections.abc import Callable
 from functools import cache
 from pathlib import Path
 from types import FrameType, TracebackType
@@ -15,6 +16,7 @@ from bench.errors import UnsupportedProgramError
 from bench.trial.loader.user_code import is_users_file
 
 SERVICE_FILES = Path(__file__).parents[2] / "docs" / "try.md"
+NOT_SIMULATED = f"which cannot be simulated; measure it with a service file: see {SERVICE_FILES}"
 REFUSED = frozenset(
     {
         *("socket.bind", "socket.connect", "socket.sendto", "socket.sendmsg"),
@@ -25,9 +27,13 @@ REFUSED = frozenset(
 )
 # Their C code opens sockets without an audit event
 NATIVE_NETWORKING = {"grpc": "imports gRPC", "zmq": "imports ZeroMQ"}
-FILE_EVENTS = frozenset({"open", "os.mkdir", "os.remove", "os.rename", "os.rmdir", "os.truncate"})
+FILE_EVENTS = frozenset(
+    {
+        *("open", "sqlite3.connect", "tempfile.mkdtemp", "tempfile.mkstemp"),
+        *("os.mkdir", "os.remove", "os.rename", "os.rmdir", "os.truncate"),
+    }
+)
 WATCHED = frozenset({"import", *REFUSED, *FILE_EVENTS})
-WRITING = os.O_WRONLY | os.O_RDWR
 
 
 class Refusal(BaseException):
@@ -39,16 +45,16 @@ class IoGuard:
 
     Attributes:
         refused: the first refusal, in words.
-        has_written: whether the program has opened a file for writing.
+        watch_files: is called with each audit event of `FILE_EVENTS`.
         is_sealed: whether files are refused too, and nothing is raised at the end.
     """
 
     current: ClassVar["IoGuard | None"] = None
 
-    def __init__(self) -> None:
+    def __init__(self, watch_files: Callable[..., None] = lambda *_: None) -> None:
+        self.watch_files = watch_files
         self.thread = 0
         self.refused = ""
-        self.has_written = False
         self.is_sealed = False
 
     def __enter__(self) -> None:
@@ -68,9 +74,7 @@ class IoGuard:
         threading.Thread.start = self.real_start  # type: ignore[method-assign]
         IoGuard.current = None
         if self.refused and not self.is_sealed:
-            instead = f"measure it as it is with a service file: see {SERVICE_FILES}"
-            why = f"the program {self.refused}, which cannot be simulated"
-            raise UnsupportedProgramError(f"{why}; {instead}") from None
+            raise UnsupportedProgramError(self.refused) from None
 
     def start_thread(self, thread: threading.Thread) -> None:
         if find_guard() is not None and not is_library_loading():
@@ -100,11 +104,11 @@ def audit(event: str, arguments: tuple[Any, ...]) -> None:
             refuse(f"calls {event}")
     elif guard.is_sealed:
         raise Refusal
-    elif event == "open" and arguments[2] & WRITING:
-        guard.has_written = True
+    else:
+        guard.watch_files(event, *arguments)
 
 
-def refuse(what: str) -> NoReturn:
+def refuse(what: str, why: str = NOT_SIMULATED) -> NoReturn:
     """Stop the program, which does `what`. Its guard raises the error even if it catches this."""
     guard = find_guard()
     if guard is not None and not guard.refused:
@@ -113,7 +117,7 @@ def refuse(what: str) -> NoReturn:
             for frame in list_frames()
             if is_users_frame(frame)
         )
-        guard.refused = what + next(lines, "")
+        guard.refused = f"the program {what}{next(lines, '')}, {why}"
     raise Refusal(what)
 
 

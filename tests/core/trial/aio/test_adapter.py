@@ -18,6 +18,21 @@ def test_status_names_a_leader_in_any_form(tmp_path, leader):
     assert (row.verdict, row.leader, row.term) == ("elected", 1, 7)
 
 
+def test_in_an_implicit_election_only_the_leader_names_itself(tmp_path):
+    body = """
+    model = replace(AsyncioNode.model, election="implicit")
+
+    async def main(self):
+        await asyncio.sleep(0.2)
+        self.leader = self.host if self.id == 2 else None
+
+    def status(self):
+        return self.leader, 1
+    """
+    row, _ = simulate(write_program(tmp_path, body), n=3)
+    assert (row.verdict, row.leader, row.downtime_s) == ("elected", 2, pytest.approx(0.2, abs=1e-5))
+
+
 def test_an_adapter_may_use_the_names_of_a_node(tmp_path):
     body = """
     async def main(self):

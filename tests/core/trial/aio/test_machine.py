@@ -12,6 +12,7 @@ import warnings
 import pytest
 from msgspec.structs import asdict
 
+from bench.errors import BadInputError
 from bench.trial.aio.sockets import name_host
 from tests.helpers.asyncio_programs import BALLOT, VOTE, seen, simulate, watch, write_program
 
@@ -142,6 +143,61 @@ def test_the_directory_survives_a_crash_but_no_trial_and_a_crash_runs_no_code(tm
     assert first[2] != other[2]
     assert not any(map(os.path.exists, (first[2], other[2], tmp_path / "farewell")))
     assert capsys.readouterr().out == ""
+
+
+def test_each_node_has_its_own_environment_and_arguments(tmp_path):
+    body = """
+    async def main(self):
+        os.environ["ADDRESS"] = self.host
+        sys.argv = ["service", self.host]
+        await asyncio.sleep(0.01)
+        self.see(os.getenv("ADDRESS") == sys.argv[1] == self.host)
+    """
+    assert sorted(watch(tmp_path, body)) == [(1, 10, True), (2, 10, True)]
+    assert "ADDRESS" not in os.environ
+
+
+def test_state_outside_the_directory_is_refused_but_no_configuration_log_or_temporary_file(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "configuration").write_text("a")
+    body = """
+    async def main(self):
+        import pathlib, tempfile
+
+        with open("configuration") as configuration, open("log", "a") as log, tempfile.TemporaryDirectory() as own:
+            log.write(configuration.read())
+            pathlib.Path(own, "new").write_text("b")
+            self.see(pathlib.Path(own, "new").read_text())
+            if self.keeps_state and os.path.exists("state"):
+                open("state").close()
+            os.replace(pathlib.Path(own, "new"), "state")
+
+    keeps_state = """
+    assert len(watch(tmp_path, f"{body}False")) == 2
+    with pytest.raises(BadInputError, match=r"reads and writes state \(.*self\.directory"):
+        watch(tmp_path, f"{body}True")
+
+
+def test_a_log_is_shown_only_on_request_and_a_logged_exception_is_noted(tmp_path, capsys, monkeypatch):
+    body = """
+    async def main(self):
+        import logging
+
+        log = logging.getLogger("probe")
+        log.addHandler(logging.StreamHandler())
+        log.propagate = False
+        await asyncio.sleep(0.01)
+        try:
+            {}["key"]
+        except KeyError:
+            log.exception("it failed")
+    """
+    algorithm = write_program(tmp_path, body)
+    assert "KeyError" in simulate(algorithm, n=1)[0].notes
+    assert capsys.readouterr().err == ""
+    monkeypatch.setenv("ELECTION_BENCH_LOG", "1")
+    simulate(algorithm, n=1)
+    assert capsys.readouterr().err.split() == ["10.001", "ms", name_host(0), "it", "failed"]
 
 
 def test_a_slow_disk_delays_what_follows_a_write():

@@ -87,6 +87,15 @@ def test_a_closed_port_refuses(tmp_path):
     assert watch(tmp_path, TALK + body) == [(1, 40, ConnectionRefusedError)]
 
 
+def test_a_port_that_stays_closed_is_noted(tmp_path):
+    body = """
+    async def talk(self):
+        await asyncio.sleep(0.2)
+        await asyncio.gather(self.connect(81), return_exceptions=True)
+    """
+    assert "port 81" in simulate(write_program(tmp_path, TALK + body))[0].notes
+
+
 def test_a_crashed_host_is_silent_and_resets_once_it_is_back(tmp_path):
     body = """
     async def talk(self):
