@@ -7,7 +7,7 @@ from typing import final
 
 import msgspec
 
-from algorithms.node_clock import NoClockError, NodeClock
+from algorithms.local_clock import LocalClock, NoClockError
 
 # Algorithms compare ids; they are unique and at least 1
 Id = int
@@ -151,7 +151,7 @@ class Surroundings(msgspec.Struct, frozen=True):
 
     delays: dict[Port, float] | None
     properties: dict[str, dict[Port, float]] | None
-    clock: NodeClock | None = None
+    clock: LocalClock | None = None
 
 
 class View(msgspec.Struct, frozen=True):
@@ -175,7 +175,7 @@ class View(msgspec.Struct, frozen=True):
     surroundings: Surroundings | None = None
 
     @property
-    def clock(self) -> NodeClock:
+    def clock(self) -> LocalClock:
         """Return the clock behind `Node.now`."""
         if self.surroundings is None or self.surroundings.clock is None:
             raise NoClockError

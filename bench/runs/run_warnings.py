@@ -1,5 +1,6 @@
 """Collect the warnings that a run prints beside its results."""
 
+import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -23,6 +24,7 @@ from bench.trial.row import DEADLOCK, Row, SystemTrial, Trial
 from bench.trial.scenario import Scenario
 from bench.trial.withheld import explain_withheld
 
+QUOTED = re.compile(r"'.*'")  # the value in which two notes of one kind differ
 MAX_NAMED = 3  # algorithms or faults in one line
 MAX_EXPLAINED = 5  # non-terminating cells that are diagnosed; each takes up to a second
 
@@ -176,7 +178,8 @@ class RunWarnings:
             return
         for text in filter(None, row.notes.split(NOTE_SEPARATOR)):
             said = f"{row.algorithm}, trial {row.trial}: {text}"
-            self.program_notes.setdefault((row.algorithm, *identify_error(text)), said)
+            kind = identify_error(QUOTED.sub("", text))
+            self.program_notes.setdefault((row.algorithm, *kind), said)
         if row.is_overloaded:
             self.overloaded.append(row)
         elif row.is_beyond_limit:

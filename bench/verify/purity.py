@@ -11,8 +11,8 @@ from functools import partial
 from hashlib import blake2b
 from typing import Any
 
+from algorithms.local_clock import LocalClock
 from algorithms.model import Node
-from algorithms.node_clock import NodeClock
 from bench._support.host.fresh_interpreter import SpawnedProcess, discard_output
 from bench._support.host.worker_pool import worker_main
 from bench.engines.base.node_factory import seed_process
@@ -109,7 +109,7 @@ def copy_by_pickling(node: Node) -> Any:
     class Pickler(pickle.Pickler):
         def persistent_id(self, value: object) -> int | None:
             is_node_class = isinstance(value, type) and issubclass(value, Node)
-            if not is_node_class and not isinstance(value, NodeClock):
+            if not is_node_class and not isinstance(value, LocalClock):
                 return None
             shared.append(value)
             return len(shared) - 1

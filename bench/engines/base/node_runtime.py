@@ -2,8 +2,8 @@
 
 from collections.abc import Callable, Mapping
 
+from algorithms.local_clock import LocalClock
 from algorithms.model import Node, Position
-from algorithms.node_clock import NodeClock
 from bench.trial.faults.drift import DriftingClock
 from bench.trial.loader.import_graph import OURS
 from bench.trial.loader.user_modules import package_of
@@ -24,19 +24,19 @@ class NodeRuntime:
 
     def __init__(self, scenario: Scenario, starts: Mapping[Position, int]) -> None:
         delta_ns = int(scenario.delta * 1e9)
-        self.clock = NodeClock(delta_ns)
-        self.own_clocks: dict[Position, NodeClock] = {}
+        self.clock = LocalClock(delta_ns)
+        self.own_clocks: dict[Position, LocalClock] = {}
         self.drifting: dict[Position, DriftingClock] = {}
         for position, start in starts.items():
             if drift := scenario.plan.drift:
                 clock = DriftingClock(drift, scenario.ids[position], delta_ns, start)
                 self.own_clocks[position] = self.drifting[position] = clock
             else:
-                self.own_clocks[position] = NodeClock(delta_ns, start)
+                self.own_clocks[position] = LocalClock(delta_ns, start)
         self.release_hook = find_release_hook(scenario.node_class)
         self.unreleased: list[Node] = []
 
-    def clock_of(self, position: Position) -> NodeClock:
+    def clock_of(self, position: Position) -> LocalClock:
         return self.own_clocks.get(position, self.clock)
 
     def restart(self, position: Position, now: int) -> None:

@@ -5,13 +5,12 @@ import contextvars
 import errno
 import socket
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import partial
 from itertools import count
 from typing import Any, Protocol
 
-from algorithms.model import Message
-from bench.trial.aio.packets import NO_REQUEST, Header, What
+from bench.trial.aio.packets import NO_REQUEST, Counted, Header, What
 from bench.trial.aio.scheduler import Scheduler, Timers
 from bench.trial.aio.sockets import BROADCAST_NAMES, OWN_NAMES, Address, Socket, describe_socket
 from bench.trial.aio.streams import Connection, Stream, make_error, reset
@@ -34,9 +33,9 @@ class Host(Timers, Protocol):
     host: str
     peers: list[str]
 
-    def emit(self, peer: str, header: Header, data: bytes, kinds: Sequence[Any]) -> None: ...
+    def emit(self, peer: str, header: Header, data: bytes, kinds: Counted) -> None: ...
 
-    def classify(self, data: bytes, request: int) -> tuple[list[type[Message]], int]: ...
+    def classify(self, data: bytes, request: int) -> tuple[Counted, int]: ...
 
     def note(self, text: str) -> None: ...
 
@@ -174,7 +173,7 @@ class EventLoop(Scheduler):
         for connection in sorted(self.unflushed):
             self.unflushed.pop(connection).flush()
 
-    def transmit(self, host: str, header: Header, data: bytes = b"", kinds: Any = ()) -> None:
+    def transmit(self, host: str, header: Header, data: bytes = b"", kinds: Counted = ()) -> None:
         """Send a packet, which counts as one message of each of the `kinds`."""
         if host == self.host:
             self.call_soon(self.receive, host, header, data)

@@ -17,7 +17,8 @@ from bench.errors import LoadError
 from bench.trial.aio.adapter import AsyncioNode
 from bench.trial.aio.files import make_uses
 from bench.trial.aio.packets import Kinds
-from bench.trial.aio.program import Description, Disk, Program, collect_programs
+from bench.trial.aio.program import Description, Disk, Program
+from bench.trial.aio.teardown import collect_programs
 from bench.trial.loader.given_class import set_constants
 from bench.trial.loader.import_graph import OURS
 from bench.trial.loader.origin import Origin, origins
@@ -68,6 +69,7 @@ class ProgramHost(Node):
     def _release(self) -> None:
         self._program.end()
         _running.remove(self._program)
+        del self._program
         if not _running:
             collect_programs()
 

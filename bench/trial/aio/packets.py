@@ -1,9 +1,10 @@
 """Define the messages that carry a program's bytes, and name their kinds."""
 
 import re
-from collections.abc import Hashable, Iterable
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from enum import Enum, IntEnum
-from typing import Any, Protocol
+from functools import lru_cache
+from typing import Any, Protocol, cast
 
 import msgspec
 
@@ -14,6 +15,7 @@ OTHER = "Other"  # the kind of a message whose type the adapter does not declare
 UNNAMED = "Data"  # the kind of all messages if the adapter has no method `kind`
 REPLY = "Reply"  # follows the kind of the request
 NO_REQUEST = -1
+Counted = Sequence[type[Message]]  # the kinds as which a packet counts; none for a `Segment`
 
 
 class What(IntEnum):
@@ -51,8 +53,8 @@ def define_packet(name: str, base: type[Message]) -> type[Message]:
     """Create the class of one kind of message."""
     fields = [("data", bytes), ("header", Header)]
     members = {"__str__": format_packet}
-    kind: Any = msgspec.defstruct(name, fields, bases=(base,), module=__name__, namespace=members)
-    return kind  # type: ignore[no-any-return]
+    kind = msgspec.defstruct(name, fields, bases=(base,), module=__name__, namespace=members)
+    return cast(type[Message], kind)
 
 
 def format_packet(packet: Packet) -> str:
@@ -63,6 +65,7 @@ def format_packet(packet: Packet) -> str:
     return f"{type(packet).__name__}({content})"
 
 
+@lru_cache(typed=True)
 def name_kind(declared: Hashable) -> str:
     """Return the name of a type in reports: `RequestVote` for `request_vote`."""
     if isinstance(declared, Enum):
@@ -96,3 +99,26 @@ class Kinds:
         self.replies = [*(classes[name + REPLY] for name in self.index), classes[rest]]
         self.segment = define_packet("Segment", Segment)
         self.messages = (*classes.values(), self.segment)
+
+    def classify(
+        self, said: Any, answered: int, note: Callable[[str], None]
+    ) -> tuple[Counted, int]:
+        """Return the kinds of the messages in some bytes, and the last request among them.
+
+        An adapter's `kind` has `said` what they are. A reply is named after the request `answered`.
+        """
+        request = NO_REQUEST
+        if not self.index:
+            return self.declared, request
+        types = said if isinstance(said, list) else [said]
+        found = []
+        for declared in types or [None]:
+            if declared is None and answered != NO_REQUEST:
+                found.append(self.replies[answered])
+                continue
+            request = self.index.get(name_kind(declared), len(self.index))
+            found.append(self.declared[request])
+            if request == len(self.index):
+                counted = f"kind returns {declared!r}, which counts as {OTHER}"
+                note(f"{counted}; add it to kinds or periodic")
+        return found, request

@@ -110,7 +110,7 @@ class Scheduler(asyncio.AbstractEventLoop):
         seconds: the time of this step.
         timers: those that have not fired, in the order in which they were set, by the name of the
             node's timer.
-        tasks: those that have not ended, in the order of their creation.
+        tasks: those that have not ended; when they are collected must not decide anything.
         failed: the tasks that have ended with an exception which nobody has seen, and when.
     """
 
@@ -120,7 +120,7 @@ class Scheduler(asyncio.AbstractEventLoop):
         self.ready = deque[Call]()
         self.timers = dict[str, Timer]()
         self.tasks = dict[asyncio.Future[Any], None]()
-        self.failed = deque[tuple[float, asyncio.Future[Any]]]()
+        self.failed = list[tuple[float, asyncio.Future[Any]]]()
         self.numbers = count()
         self.handler: Any = None
         self.task_factory: Any = None
@@ -168,10 +168,13 @@ class Scheduler(asyncio.AbstractEventLoop):
         asyncio reports one only when it collects the task, which it never does if the program keeps
         a reference.
         """
-        while self.failed and self.failed[0][0] <= before_s:
-            _, task = self.failed.popleft()
-            if error := find_unretrieved(task):
+        failed, self.failed = self.failed, []
+        for ended_s, task in failed:
+            error = find_unretrieved(task)
+            if error is not None and ended_s <= before_s:
                 self.node.note_exception(error)
+            elif error is not None:
+                self.failed.append((ended_s, task))
 
     def set_timer(
         self,
@@ -264,6 +267,12 @@ class Scheduler(asyncio.AbstractEventLoop):
 
     def remove_signal_handler(self, sig: int) -> bool:
         return False
+
+    def run_forever(self) -> None:
+        raise RuntimeError("the event loop is already running; await the program instead")
+
+    def run_until_complete(self, future: Any) -> Any:
+        self.run_forever()
 
     def stop(self) -> None:
         raise SystemExit("the program has stopped its event loop")

@@ -15,8 +15,7 @@ from typing import Any, NamedTuple, Protocol
 from msgspec.structs import replace
 
 from algorithms.effects import REPEAT_TIMER
-from algorithms.model import Message
-from bench.trial.aio.packets import NO_REQUEST, Header, What
+from bench.trial.aio.packets import NO_REQUEST, Counted, Header, What
 from bench.trial.aio.scheduler import Scheduler, Timer
 from bench.trial.aio.sockets import Address, describe_socket
 
@@ -47,9 +46,11 @@ class Unacknowledged(NamedTuple):
 class Links(Protocol):
     """What a stream needs of its node."""
 
-    def transmit(self, host: str, header: Header, data: bytes = b"", kinds: Any = ()) -> None: ...
+    def transmit(
+        self, host: str, header: Header, data: bytes = b"", kinds: Counted = ()
+    ) -> None: ...
 
-    def classify(self, data: bytes, request: int) -> tuple[list[type[Message]], int]: ...
+    def classify(self, data: bytes, request: int) -> tuple[Counted, int]: ...
 
     def flush_later(self, stream: "Stream") -> None: ...
 
@@ -190,12 +191,12 @@ class Stream(asyncio.Transport):
         (_, here), (_, there), number = self.connection
         return Header(what, here, there, number, self.sent, self.received, request)
 
-    def send(self, header: Header, data: bytes = b"", kinds: Any = ()) -> None:
+    def send(self, header: Header, data: bytes = b"", kinds: Counted = ()) -> None:
         self.owes_ack = False
         self.links.transmit(self.connection.there[0], header, data, kinds)
 
     def send_new(
-        self, what: What, data: bytes = b"", request: int = NO_REQUEST, kinds: Any = ()
+        self, what: What, data: bytes = b"", request: int = NO_REQUEST, kinds: Counted = ()
     ) -> None:
         """Send the next segment, and keep it until it is acknowledged."""
         header = self.make_header(what, request)

@@ -2,8 +2,8 @@
 
 from typing import NamedTuple
 
+from algorithms.local_clock import LocalClock
 from algorithms.model import CancelTimer, Elect, Id, Node, SetTimer
-from algorithms.node_clock import NodeClock
 
 
 class RunningTimer(NamedTuple):
@@ -14,7 +14,7 @@ class RunningTimer(NamedTuple):
     due: int  # ns
 
 
-class DriftingClock(NodeClock):
+class DriftingClock(LocalClock):
     """The clock of one node: slow by the fraction `drift` while it leads, and else as much fast.
 
     A lease is counted from before its request. So for the worst case, the timers that are running

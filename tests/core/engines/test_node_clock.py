@@ -2,8 +2,8 @@
 
 import pytest
 
+from algorithms.local_clock import LocalClock
 from algorithms.model import Node, View
-from algorithms.node_clock import NodeClock
 from bench.engines.base.node_state_history import replay_states, variables_of
 from bench.engines.processes.collect.build_execution import read_observation
 from bench.engines.processes.launcher_client import LauncherClient
@@ -100,7 +100,7 @@ def test_a_drifting_clock_is_slow_while_its_node_leads_and_runs_on_in_a_crash():
 
 
 def test_a_reading_never_goes_back_for_any_instance_of_a_node():
-    clock = NodeClock(delta_ns=3)
+    clock = LocalClock(delta_ns=3)
     clock.time = 1
     assert [clock.read(1, at_least=0.5), clock.read(1), clock.read(2)] == [0.5, 0.5, 1 / 3]
 

@@ -14,8 +14,8 @@ from contextlib import suppress
 from typing import assert_never
 
 from algorithms.effects import SUITE_TIMERS, TERMS_END, Note
+from algorithms.local_clock import LocalClock
 from algorithms.model import CancelTimer, Elect, Key, Message, Node, Position, Save, Send, SetTimer
-from algorithms.node_clock import NodeClock as OwnClock
 from bench.engines.base.handler_errors import FATAL_ERRORS, HANDLER_ERRORS, format_handler_error
 from bench.engines.base.node_runtime import NodeRuntime
 from bench.engines.processes.ipc import log_records as records
@@ -129,7 +129,7 @@ class EventLoop(Journal, ABC):
     scenario: Scenario
     node: Node
     own_id: int
-    own_clock: OwnClock
+    own_clock: LocalClock
     codec: Codec
     kind_of: dict[type[Message], int]
     decoders: Sequence[Callable[[bytes], Message]]

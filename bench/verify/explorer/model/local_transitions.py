@@ -6,6 +6,7 @@ from enum import Enum, auto
 from typing import assert_never, cast
 
 from algorithms.effects import Note
+from algorithms.local_clock import NoClockError
 from algorithms.model import (
     CancelTimer,
     Elect,
@@ -17,7 +18,6 @@ from algorithms.model import (
     Send,
     SetTimer,
 )
-from algorithms.node_clock import NoClockError
 from algorithms.reelection import Reelection
 from bench.engines.base.fault_injector import choose_suspicions
 from bench.engines.base.handler_errors import (

@@ -121,7 +121,6 @@ def test_an_exception_of_another_task_is_noted_once_unless_the_program_sees_it(t
         handled = asyncio.create_task(fail(OSError("handled")))
         await asyncio.sleep(0.05)
         await asyncio.gather(handled, return_exceptions=True)
-        await asyncio.sleep(0.2)
     """
     row, _ = simulate(write_program(tmp_path, body), n=3)
     assert row.error == ""

@@ -8,7 +8,7 @@ class NoClockError(BaseException):
     """
 
 
-class NodeClock:
+class LocalClock:
     """A clock that an engine sets before each event. Nodes whose clocks agree may share one.
 
     Attributes:
