@@ -382,6 +382,7 @@ class Node:
         """Release what this instance holds; engines call it once, when its trial is over.
 
         In a simulation that includes instances that crashed. A real node that is killed cannot.
+        Only asyncio programs need it, and `Reelection` never wraps those.
         """
 
     # -- effects -----------------------------------------------------------------------------------

@@ -5,12 +5,13 @@ from typing import Any
 
 import msgspec
 
+from algorithms.effects import SUITE_TIMERS
 from algorithms.model import Position
 from bench._support.shared_paths import share_json
 from bench.trace.narration import describe_events, find_hidden_segments
 from bench.trace.spans import list_spans
 from bench.trial.critical_path.find_path import find_critical_path
-from bench.trial.events import Log
+from bench.trial.events import Event, Log
 from bench.trial.execution_record import EventKind
 
 # -- Perfetto ------------------------------------------------------------------------------------
@@ -21,11 +22,18 @@ MAX_SLICE_NS = 1000
 
 
 def _remove_hidden_segments(log: Log) -> Log:
-    """Return a log with only those segments that are on its critical path."""
+    """Return a log without the segments and the suite's timers that are off its critical path."""
     if not log.segments:
         return log
-    hidden = find_hidden_segments(log, find_critical_path(log))
-    return msgspec.structs.replace(log, events=log.list_events_without(hidden))
+    path = find_critical_path(log)
+    critical = {id(log.events[part.event]) for part in path.parts if part.event is not None}
+
+    def is_shown(event: Event) -> bool:
+        is_suite_timer = event.what == EventKind.TIMER and event.text.startswith(SUITE_TIMERS)
+        return not is_suite_timer or id(event) in critical
+
+    events = log.list_events_without(find_hidden_segments(log, path))
+    return msgspec.structs.replace(log, events=list(filter(is_shown, events)))
 
 
 def format_perfetto(log: Log) -> bytes:

@@ -31,6 +31,7 @@ from bench.trial.events import Event, Log, State
 from bench.trial.execution_record import EventKind, name_kinds
 from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.handlers_apart import runs_handlers
+from bench.trial.resolve import runs_asyncio
 
 Handler = Callable[[], object]  # delivers one event to a node
 
@@ -328,13 +329,12 @@ def replay_states(log: Log) -> dict[int, State] | None:
     """Return the state changes of a trial's nodes, by event index.
 
     The result is None if the nodes cannot be created: an algorithm's constructor may raise, and
-    that may be what the log is about.
+    that may be what the log is about. It is also None for an asyncio program, which has no states.
     """
     try:
+        if runs_asyncio(log.scenario.node_class):
+            return None
         replayer = StateReplayer(log)
     except (Exception, SystemExit):
         return None
-    try:
-        return replayer.run()
-    finally:
-        replayer.runtime.release()
+    return replayer.run()

@@ -42,7 +42,6 @@ class ProgramHost(Node):
     _description: ClassVar[Description]
     _timer_after_pause = STATUS_TIMER
     record = Disk
-    reported = None  # a program hides its variables
 
     def __init_subclass__(cls) -> None:
         """Collect no messages or parameters, since the adapter declares them."""

@@ -4,11 +4,9 @@ from collections import Counter
 
 import pytest
 
-from bench.engines.base.node_state_history import replay_states
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from tests.helpers.process_trials import scene
-from tests.helpers.traces import simulated
 from tests.helpers.virtual_trials import STEP_NS, plan
 from tests.user_algorithms.timed import JOURNAL
 
@@ -33,7 +31,6 @@ def journal(tmp_path, monkeypatch):
     [
         ("HoldingLease", "crash-recover:after=30ms", 6),
         ("HoldingRing", "none", 5),
-        ("HoldingRing", "leader-crash", 9),  # a second election among four
         ("EagerRing", "none", 5),  # the fast path makes nodes, and then gives way
         ("FailingLease", "none", 5),
         ("StillbornLease", "none", 4),
@@ -56,12 +53,6 @@ def test_a_node_that_crashed_is_not_released_before_the_end(journal):
     seen = []
     Simulate().run(scene(f"{MODULE}:HoldingLease", "leader-crash"), lambda *_: seen.append(journal()[1].total()))
     assert (set(seen), journal()[1].total()) == ({0}, 5)
-
-
-def test_a_replay_releases_its_nodes(journal):
-    replay_states(simulated(f"{MODULE}:HoldingLease", 3, "leader-crash"))
-    made, released = journal()
-    assert (made.total(), released) == (6, made)
 
 
 def test_a_real_process_releases_its_node_unless_it_is_killed(journal):

@@ -1,6 +1,7 @@
 """Asyncio programs on real processes, and in the commands."""
 
 import gc
+import gzip
 import os
 import signal
 import subprocess
@@ -125,6 +126,18 @@ def test_no_directory_remains_after_a_kill(tmp_path, engine):
         finally:
             process.send_signal(signal.SIGKILL)
     wait_until(lambda: not any(scratch.iterdir()))
+
+
+def test_a_trace_shows_no_segment_or_repetition_off_the_critical_path(tmp_path):
+    # What was on its way to the crashed leader is repeated in vain
+    bench(*RUN, "-a", VOTE, "-e", "simulate", "-f", "leader-crash", cwd=tmp_path)
+    stored = gzip.decompress((tmp_path / "run" / "events" / "0.jsonl.gz").read_bytes()).decode()
+    assert "(repeat)" in stored
+    shown = bench("trace", "run", "0", cwd=tmp_path).stdout.count("sends Segment")
+    assert 0 < shown < stored.count('"Segment"') / 20
+    for name in "trial.html", "trial.json":
+        bench("trace", "run", "0", "-o", name, cwd=tmp_path)
+        assert "(repeat)" not in (tmp_path / name).read_text()
 
 
 def test_a_program_that_never_waits_is_stopped_with_its_line(tmp_path):
