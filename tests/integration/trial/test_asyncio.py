@@ -134,7 +134,7 @@ def test_a_trace_shows_no_segment_or_repetition_off_the_critical_path(tmp_path):
     stored = gzip.decompress((tmp_path / "run" / "events" / "0.jsonl.gz").read_bytes()).decode()
     assert "(repeat)" in stored
     shown = bench("trace", "run", "0", cwd=tmp_path).stdout.count("sends Segment")
-    assert 0 < shown < stored.count('"Segment"') / 20
+    assert 0 < shown < stored.count('"send"') / 10
     for name in "trial.html", "trial.json":
         bench("trace", "run", "0", "-o", name, cwd=tmp_path)
         assert "(repeat)" not in (tmp_path / name).read_text()
