@@ -149,9 +149,9 @@ class ClusterState:
     def quorum(self) -> int:
         return quorum_size(self.scenario.n, len(self.down), self.by_majority)
 
-    def is_viable(self, leader: Position) -> bool:
-        """Return whether a node is up and linked to a quorum of nodes that are up."""
-        linked = self.scenario.n - len(self.down | self.unreachable(leader))
+    def is_viable(self, leader: Position, without: Iterable[Position] = ()) -> bool:
+        """Return whether a node is up and linked to a quorum of live nodes, even `without` some."""
+        linked = self.scenario.n - len(self.down.union(self.unreachable(leader), without))
         return leader not in self.down and linked >= self.quorum
 
     def impaired_since(self, leader: Position, now: int, timeout: int) -> int | None:
@@ -193,7 +193,7 @@ class Succession:
         incumbent: the leadership that served last.
         handovers: when, in turn, a leader began to serve and none did any more.
         is_deposed: whether the incumbent has lost office.
-        is_excused: whether it has crashed or lost its links to a quorum since it last served.
+        is_excused: whether it has crashed or been unable to reach a quorum since it last served.
         disabled_at: when that happened, or when it was paused.
         impaired_at: when the loss or delay began under which it stopped serving.
         failover, link_failover: the first time from each of those two until a successor.
@@ -246,7 +246,8 @@ class Succession:
 
     def check_health(self, time: int, state: ClusterState, leader: Position) -> None:
         """Record whether a fault keeps the incumbent from serving."""
-        if not state.is_viable(leader):
+        # Paused followers do not answer, so a leader that depends on them must resign
+        if not state.is_viable(leader, without=state.paused - {leader}):
             self.is_excused = True
         if self.disabled_at is None and (self.is_excused or leader in state.paused):
             self.disabled_at = time

@@ -431,6 +431,13 @@ def measure_leadership(
     return leaderless, overlap
 
 
+class SetupTiming(msgspec.Struct):
+    """The timing of a first election that the faults wait for. The fields are as in `Execution`."""
+
+    slowest_hop: int = 0
+    false_suspicions: int = 0
+
+
 class Execution(msgspec.Struct, kw_only=True):
     """Everything that an engine observed of one trial."""
 
@@ -465,6 +472,7 @@ class Execution(msgspec.Struct, kw_only=True):
     max_hop: int = 0
     max_detector_hop: int = 0  # of the suite's heartbeats, where a busy machine can delay them
     max_send_wait: int = 0  # from the end of a handler until one of its messages was written
+    setup: SetupTiming = msgspec.field(default_factory=SetupTiming)  # until `counted_from`
     live: tuple[Position, ...] = ()  # positions that were up at the end
     # What each position drew, if the algorithm declares a message for that; None if unknown
     draws: dict[Position, tuple[int, ...]] | None = {}

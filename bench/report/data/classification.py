@@ -130,8 +130,6 @@ def _find_symptoms(trials: pd.DataFrame) -> "dict[Symptom, pd.Series[bool]]":
     is_early = mark_unreached(trials)
 
     keeps_changing = trials["cut_outcome"] == cut_outcome.CutOutcome.KEEPS_CHANGING
-    # It is right to replace a paused leader
-    due_elections = count_logged(trials, _pauses_leader)
     # Other trials count their first election as downtime
     has_fault = mark_faults(trials, lambda fault: bool(fault.node_faults))
     return {
@@ -144,14 +142,25 @@ def _find_symptoms(trials: pd.DataFrame) -> "dict[Symptom, pd.Series[bool]]":
         Symptom.ABORTED: is_aborted,
         Symptom.STALE_LEADER: has_two & ~is_split,
         Symptom.REPEATED_ELECTIONS: keeps_changing & ~is_livelock,
-        Symptom.SPURIOUS_ELECTION: trials["spurious_elections"] > due_elections,
+        Symptom.SPURIOUS_ELECTION: count_spurious_elections(trials) > 0,
         Symptom.OUTAGE: has_fault & (trials["downtime_s"] > 0) & ~is_aborted,
     }
 
 
-def _pauses_leader(entry: LoggedFault) -> bool:
-    is_brief = not takes_node_down(entry.fault, entry.action)
-    return entry.hit_leader and entry.action == EventKind.PAUSE and is_brief
+def count_spurious_elections(trials: pd.DataFrame) -> "pd.Series[float]":
+    """Return the spurious elections that a report counts in each trial; NaN if that is unknown."""
+    due = count_logged(trials, _calls_for_election)
+    return (trials["spurious_elections"] - due).clip(lower=0)
+
+
+def _calls_for_election(entry: LoggedFault) -> bool:
+    """Return whether a fault paused the leader in order to have it replaced."""
+    if not (entry.hit_leader and entry.action == EventKind.PAUSE):
+        return False
+    # `random-pauses` are everyday stalls, which a leader should outlast. A row already takes a
+    # pause without an end for a crash
+    is_stall = "random-pauses" in read_fault(entry.fault).names
+    return not is_stall and not takes_node_down(entry.fault, entry.action)
 
 
 def mark_symptoms(trials: pd.DataFrame, *symptoms: Symptom) -> "pd.Series[bool]":

@@ -16,7 +16,7 @@ import pandas as pd
 
 from bench._support.stats import rate_per_hour, wilson_interval
 from bench.errors import BadInputError
-from bench.report.data.classification import Outcome, mark_outcome
+from bench.report.data.classification import Outcome, count_spurious_elections, mark_outcome
 from bench.report.data.conditions import Stage
 from bench.report.data.statistic import Estimate, Sample, Statistic
 from bench.trial.format_names_and_units import (
@@ -302,9 +302,9 @@ SPURIOUS = Rate(
     name="Spurious elections",
     column="spurious_elections",
     unit="per hour",
-    note="Elections while the leader was alive.",
+    note="Elections that ended the term of a healthy leader.",
     counts_failures=True,  # a trial that ends during an election has no leader, but says most
-    compute=lambda trials: trials["spurious_elections"].where(trials["observed_s"] > 0),
+    compute=lambda trials: count_spurious_elections(trials).where(trials["observed_s"] > 0),
 )
 TIME = Measure("Time", "", "ms", "The latency of a first election, or else the failover time.")
 # What a report plots: the same, but after a fault the downtime, if the run has it
@@ -316,7 +316,7 @@ IDLE_MESSAGES = Continuous(
     name="Idle messages",
     column="idle_messages_s",
     unit="per second",
-    note="heartbeats and suspicions when idle",
+    note="heartbeats and suspicions after the last election",
     compute=lambda trials: trials["idle_messages_s"].mask(_mark_brief(trials)),
 )
 IDLE_BYTES = Continuous(

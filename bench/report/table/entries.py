@@ -32,7 +32,7 @@ TERMS = {
     "unfinished": "Unfinished: the trials without one stable leader that all live nodes follow.",
     "succeeded": "Succeeded: all nodes agreed on a stable leader, and there was no split brain.",
     "split_brain": f"Split brain: {MEANINGS[Outcome.SPLIT_BRAIN]}.",
-    "spurious_elections": "Spurious elections: those that began while the leader was alive.",
+    "spurious_elections": "Spurious elections: those that ended the term of a healthy leader.",
 }
 
 

@@ -27,6 +27,9 @@ from bench.trial.format_names_and_units import (
 )
 
 WITH_HEARTBEATS = "with the heartbeats and suspicions of the downtime"
+WITHOUT_ELECTIONS = (
+    "that is the idle traffic after the last election, without the messages of spurious elections"
+)
 NOTHING_FAILED = {
     Property.UNIQUENESS: "no trial had two leaders",
     Property.TERMINATION: "every trial ended with one leader",
@@ -137,6 +140,8 @@ def _describe_idle_traffic(book: Results) -> Iterator[str]:
     if rates:
         nodes = pluralize(section.n, "node")
         clauses.append(f"{_format_ends(labels, rates, ' a second')} among {nodes}")
+        if any(cells[name].ending.count_trials(Symptom.SPURIOUS_ELECTION) for name in rates):
+            clauses.append(WITHOUT_ELECTIONS)
     clauses += _describe_left_out(labels, cells)
     failed = [name for name, cell in cells.items() if cell.has_failed]
     if failed:

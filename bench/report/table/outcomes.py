@@ -12,6 +12,7 @@ from bench.report.data.classification import (
     OUTCOMES,
     TWO_LEADERS,
     UNELECTED,
+    count_spurious_elections,
     mark_outcome,
     mark_served,
     mark_symptoms,
@@ -218,6 +219,7 @@ def list_endings(results: Results) -> dict[CellKey, Ending]:
     is_lasting = (mark_lasting(valid) & ~valid["real"]).to_numpy()
     is_wrong = _mark_wrong(valid).to_numpy()
     has_slow_links = mark_slow_links(valid).to_numpy()
+    spurious = count_spurious_elections(valid).to_numpy()
     places = valid["outcome"].cat.codes.to_numpy()  # in `WORST_FIRST`
     column = cache(lambda name: valid[name].to_numpy())
 
@@ -227,7 +229,7 @@ def list_endings(results: Results) -> dict[CellKey, Ending]:
             np.sort(column("trial")[rows]),
             *_measure_lengths(column(length)[rows]),
             lasting=int(is_lasting[rows].sum()),
-            most_elections=column("spurious_elections")[rows].max(),
+            most_elections=spurious[rows].max(),
         )
 
     endings = {}

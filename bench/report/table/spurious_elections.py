@@ -61,6 +61,8 @@ def describe_spurious_elections(overview: Overview) -> Iterator[str]:
             named |= facts
             yield f"{it.title}: {_describe(book, it)}."
     yield WHAT_COUNTS
+    if any("random-pauses" in it.section.conditions.spec.names for it in found):
+        yield "Under random-pauses, a leader that was only paused counts as healthy."
 
 
 def _list_unstable(part: Results, remark: str = "") -> Iterator[Unstable]:

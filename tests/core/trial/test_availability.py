@@ -109,6 +109,19 @@ def test_replacing_a_paused_leader_is_a_spurious_failover() -> None:
     assert history.measure() == Availability(0.1, 0.7, 1, 1, False, 0.03, 0.03, True)
 
 
+@pytest.mark.parametrize(("paused", "spurious"), [((1, 2), 1), ((0, 1, 2), 1), ((1, 2, 3), 0), ((0, 1, 2, 3), 0)])
+def test_paused_followers_are_no_part_of_a_leaders_quorum(paused, spurious) -> None:
+    history = History(n=5)
+    for node in paused:
+        history.inject(10, "pause", node)
+    history.follow(30, leader=None, nodes=[0])
+    for node in paused:
+        history.inject(50, "resume", node)
+    history.elect(60, leader=4, voters=range(5))
+    measured = history.measure()
+    assert (measured.leader_changes, measured.spurious_elections) == (1, spurious)
+
+
 @pytest.mark.parametrize(("begin", "end"), [("pause", "resume"), ("cut", "heal")])
 def test_a_fault_that_the_leader_survived_is_not_blamed_for_a_later_election(begin, end) -> None:
     history = History()

@@ -19,6 +19,8 @@ EXAMPLES = [
     *trials(fault="pause:leader,for=1s+pause:leader,for=1s", host="here"),
     *trials(fault="loss:0.3"),
     *trials(fault="slow:node=0,factor=1000", detector="heartbeat:period=50ms,timeout=250ms", stop="horizon"),
+    *trials(fault="pause:f1/f2,for=1s"),
+    *trials(fault="pause:leader,for=1s", violations=1),
 ]
 PLANTED = Correction("pauses are planted", lambda it: it.spec.pauses)
 

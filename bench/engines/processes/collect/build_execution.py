@@ -45,6 +45,7 @@ from bench.trial.execution_record import (
     Execution,
     FiredFault,
     Monitor,
+    SetupTiming,
     classify,
     kinds_of,
 )
@@ -209,6 +210,16 @@ def list_false_suspicions(observation: Observation) -> list[int]:
     return false
 
 
+def measure_setup(observation: Observation, false_suspicions: list[int]) -> SetupTiming:
+    """Return the timing before the measured interval, given when (ns) suspicions were false."""
+    send_wait, hop, detector_hop = (
+        max(state.before[word] for state in observation.nodes)
+        for word in (shm.MAX_SEND_WAIT, shm.MAX_HOP, shm.MAX_DETECTOR_HOP)
+    )
+    early = sum(time < observation.counted_from for time in false_suspicions)
+    return SetupTiming(send_wait + max(hop, detector_hop), early)
+
+
 def collect_draws(
     observation: Observation, scenario: Scenario
 ) -> dict[Position, tuple[int, ...]] | None:
@@ -334,6 +345,7 @@ def make_execution(observation: Observation, scenario: Scenario) -> Execution:
         max_hop=max(state.after[shm.MAX_HOP] for state in nodes),
         max_detector_hop=max(state.after[shm.MAX_DETECTOR_HOP] for state in nodes),
         max_send_wait=max(state.after[shm.MAX_SEND_WAIT] for state in nodes),
+        setup=measure_setup(observation, false_suspicions),
         live=tuple(position for position, state in enumerate(nodes) if state.alive),
         draws=collect_draws(observation, scenario),
         clock_starts=tuple(state.after[shm.SINCE] for state in nodes),

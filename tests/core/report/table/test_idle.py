@@ -5,6 +5,7 @@ import pytest
 from bench import api
 from bench.report.compare.paired_cells import overlay_runs
 from bench.report.data.load import load_results
+from bench.report.data.measures import SPURIOUS
 from bench.report.table.findings import list_findings
 from bench.report.table.grids import Entry, Grid
 from bench.report.table.overview import make_overview
@@ -178,3 +179,22 @@ def test_to_replace_a_paused_leader_is_no_instability(tmp_path):
     paused = CRASH | {"fault": "pause:leader,for=1s", "spurious_elections": 1}
     paused["fault_log"] = "pause:leader,for=1s: pause 7 (leader) after 0s"
     assert "Stability" not in say(tmp_path, trials(**paused), trials(spurious_elections=0, **IDLE))
+
+
+@pytest.mark.parametrize(
+    ("fault", "counted"), [("pause:leader,for=1s", [0, 0, 2]), ("random-pauses:length=1s,every=5s,for=9s", [0, 1, 3])]
+)
+def test_the_rate_and_the_opening_line_count_the_same_elections(tmp_path, fault, counted):
+    paused = CRASH | served(0.5) | {"fault": fault, "fault_log": f"{fault}: pause 7 (leader) after 0s"}
+    results = run_of(tmp_path / "run", trials(spurious_elections=[0, 1, 3], **paused)).textbook
+    assert list(SPURIOUS.compute(results.trials)) == counted
+    said = dict(list_findings(results))["Stability"]
+    assert f"in {sum(map(bool, counted))} of 3 trials. The most in one trial was {max(counted)}" in said
+    assert ("only paused counts as healthy" in said) == fault.startswith("random")
+
+
+@pytest.mark.parametrize("elections", [0, 2])
+def test_the_idle_traffic_says_if_it_leaves_out_elections(tmp_path, elections):
+    said = say(tmp_path, trials("raft", spurious_elections=elections, **IDLE))["Messages"]
+    assert "100 a second (Raft)" in said
+    assert ("after the last election, without the messages of spurious elections" in said) == bool(elections)
