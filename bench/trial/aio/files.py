@@ -35,7 +35,7 @@ class Files:
 
     Attributes:
         directory: its path; empty until the program asks for it.
-        temporary: the files and directories that `tempfile` has made for this node.
+        temporary: the files and directories that this node has created anew, as `tempfile` does.
         has_written: whether the node has written to its directory in this step.
     """
 
@@ -58,7 +58,10 @@ class Files:
     def watch(self, event: str, *arguments: Any) -> None:
         """Follow an audit event about a file."""
         match event, arguments:
-            case (("tempfile.mkdtemp" | "tempfile.mkstemp"), [path]):
+            case "tempfile.mkdtemp", [path]:
+                self.temporary.add(os.path.abspath(os.fsdecode(path)))
+            case "open", [path, _, flags] if flags & os.O_EXCL and not isinstance(path, int):
+                self.note_use(path, Use.WRITE)
                 self.temporary.add(os.path.abspath(os.fsdecode(path)))
             case "open", [path, _, flags] if not isinstance(path, int):
                 self.note_use(path, USE_BY_MODE[flags & (os.O_WRONLY | os.O_RDWR)])

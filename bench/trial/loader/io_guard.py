@@ -29,7 +29,7 @@ REFUSED = frozenset(
 NATIVE_NETWORKING = {"grpc": "imports gRPC", "zmq": "imports ZeroMQ"}
 FILE_EVENTS = frozenset(
     {
-        *("open", "sqlite3.connect", "tempfile.mkdtemp", "tempfile.mkstemp"),
+        *("open", "sqlite3.connect", "tempfile.mkdtemp"),
         *("os.mkdir", "os.remove", "os.rename", "os.rmdir", "os.truncate"),
     }
 )

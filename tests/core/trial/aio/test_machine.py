@@ -159,11 +159,13 @@ def test_each_node_has_its_own_environment_and_arguments(tmp_path):
 
 def test_state_outside_the_directory_is_refused_but_no_configuration_log_or_temporary_file(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("tempfile.tempdir", None)  # so that it probes for a writable directory
     (tmp_path / "configuration").write_text("a")
     body = """
     async def main(self):
         import pathlib, tempfile
 
+        tempfile.NamedTemporaryFile().close()
         with open("configuration") as configuration, open("log", "a") as log, tempfile.TemporaryDirectory() as own:
             log.write(configuration.read())
             pathlib.Path(own, "new").write_text("b")
