@@ -120,6 +120,8 @@ def describe_path(log: Log, path: CriticalPath) -> Iterator[str]:
             yield f"{format_ms(group.seconds):>11} ms  {group.kinds:{width}}  {group.label}"
     if path.lacks_agreement:
         yield "The trial ended before all nodes agreed on one leader."
+    elif log.endless_message and not path.why_unknown:
+        yield f"The nodes agree, but messages never stop (mostly {log.endless_message})."
 
 
 def _format_heading(log: Log, path: CriticalPath, number: int) -> str:

@@ -81,10 +81,10 @@ def explain_repetition(
         if more > 0:  # the count starts again after the set-up
             in_last = f"in the last {len(recent):,} messages ({kinds})"
             return f"endless split votes: {more:,} more elections {in_last}"
-        return f"messages keep circulating: {kinds}, {total:,} so far in one election"
+        return f"messages never stop (mostly {kinds})"
     if elections > MIN_EVIDENCE:
         cause = "is a quorum alive and connected?"
-        return f"no candidate can win: {elections:,} elections so far; {cause}"
+        return f"no candidate can win: {elections:,} elections in a longer simulation; {cause}"
     return None
 
 

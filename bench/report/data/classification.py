@@ -41,6 +41,13 @@ class Symptom(Enum):
     SPURIOUS_ELECTION = "spurious election"
     OUTAGE = "outage"
 
+    @property
+    def noun(self) -> str:
+        """Return the words that follow `had` in a sentence."""
+        if self is Symptom.ABORTED:
+            return "an aborted election"
+        return f"a {self.value}" if self is Symptom.FAILED_FIRST_ELECTION else self.value
+
 
 TWO_LEADERS = (Symptom.STALE_LEADER, Symptom.SPLIT_BRAIN)
 # Why a trial did not end with one leader, and why that leader was not stable

@@ -75,7 +75,8 @@ def _add_rest(bar: Bar, messages: Cell, total: Cell) -> Bar:
         return bar
     named = f"all{NO_BREAK}messages:{NO_BREAK}{total.text}"
     rest = [Block(total.value - bar.end, COLOURS["rest"], named)] if total.value > bar.end else []
-    return bar._replace(words=f"{bar.words}; {named}", blocks=[*bar.blocks, *rest])
+    words = f"{named} ({total.coverage})" if total.coverage else named
+    return bar._replace(words=f"{bar.words}; {words}", blocks=[*bar.blocks, *rest])
 
 
 def _make_bar(label: str, cell: Cell, kinds: pd.DataFrame) -> Bar:

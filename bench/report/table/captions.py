@@ -167,6 +167,8 @@ def describe_failures(table: AxisTable) -> Iterator[str]:
             yield "A curve stays below 100% by the trials that failed."
     elif any(point.cell.omits_failures for point in points):
         yield "The values leave out the trials that failed."
+    if any(point.cell.outage_share for point in points):
+        yield "All messages leave out the trials without an outage."
 
 
 def _list_failures(table: AxisTable, count: Callable[[Ending], int]) -> str:

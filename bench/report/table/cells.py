@@ -189,6 +189,17 @@ class Cell(NamedTuple):
         return self.ending.failures if has_failures and self.has_value else ""
 
     @property
+    def outage_share(self) -> str:
+        """Return `4 of 10` if its value covers only some trials, since others had no outage."""
+        is_partial = self.measure is ALL_MESSAGES and self.has_value and self.ending.spared
+        return self.ending.format_share(self.trials) if is_partial else ""
+
+    @property
+    def coverage(self) -> str:
+        """Put its `outage_share` into words, or return an empty string."""
+        return self.outage_share and f"only the {self.outage_share} trials with an outage"
+
+    @property
     def quantity(self) -> str:
         """Return the value with its unit, or an empty string without a value."""
         if self.is_leaderless:
@@ -201,6 +212,8 @@ class Cell(NamedTuple):
         details = [] if self.ending.is_uneventful else self.ending.details
         if self.measure is DOWNTIME and Symptom.OUTAGE in self.ending.notable:
             details.insert(0, self.ending.describe(Symptom.OUTAGE))
+        if self.coverage:
+            details.insert(0, self.coverage)
         if self.lacks_trials:
             return [self.shortfall, *details]
         # Its text has these trials already

@@ -5,7 +5,7 @@ Those on the properties come from the cells of the figure of the failure pattern
 
 import math
 from collections import defaultdict
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
@@ -14,7 +14,12 @@ from bench.report.data.results import Results
 from bench.report.table.outcomes import TO_THE_END, Symptom
 from bench.report.table.overview import Overview, make_overview
 from bench.report.table.pattern_cells import NOT_TIMED, Mark, PatternCell, Property, measure_cost
-from bench.report.table.patterns import Pattern, PatternChart, make_pattern_chart
+from bench.report.table.patterns import (
+    Pattern,
+    PatternChart,
+    count_other_patterns,
+    make_pattern_chart,
+)
 from bench.report.table.sections import Column, Section, list_sections
 from bench.report.table.spurious_elections import describe_spurious_elections
 from bench.report.table.winner_sentences import describe_winners
@@ -33,10 +38,6 @@ WITHOUT_ELECTIONS = (
 NOTHING_FAILED = {
     Property.UNIQUENESS: "no trial had two leaders",
     Property.TERMINATION: "every trial ended with one leader",
-}
-FAILED_ELSEWHERE = {
-    Property.UNIQUENESS: "Two leaders also occurred under {}.",
-    Property.TERMINATION: "Trials also ended without one leader under {}.",
 }
 
 
@@ -94,15 +95,20 @@ def _describe_messages(book: Results) -> Iterator[str]:
         text = f"{_format_ends(labels, counts)} {among}"
         if any(cell.omitted for cell in section.show(MESSAGES).values()):
             text += f", {MESSAGES.omission}"
-    for clause in _describe_left_out(labels, section.show(measure)):
-        text += f"; {clause}"
-    if others := [label for name, label in labels.items() if name not in counts]:
-        text += f"; no count for {name_some(others)}"
+    cells = section.show(measure)
+    clauses = [text, *_describe_left_out(labels, cells), *_describe_coverage(labels, cells)]
+    reasons = defaultdict[str, list[str]](list)
+    for name, label in labels.items():
+        if name not in counts:
+            is_spared = measure is ALL_MESSAGES and name in cells and cells[name].ending.is_spared
+            reasons["no outage" if is_spared else "no count"].append(label)
+    clauses += [f"{reason} for {name_some(own)}" for reason, own in reasons.items()]
     # One without a total, as when its trials had no outage, must not pass for another ranking
     ranked = {name: cell for name, cell in counts.items() if name in totals}
     if [*_find_ends(totals).values()] != [*_find_ends(ranked).values()]:
-        text += f"; {WITH_HEARTBEATS}, {_format_ends(labels, totals)}"
-    yield f"{capitalize_title(section.title)}: {text}."
+        clauses.append(f"{WITH_HEARTBEATS}, {_format_ends(labels, totals)}")
+        clauses += _describe_coverage(labels, section.show(ALL_MESSAGES))
+    yield f"{capitalize_title(section.title)}: {'; '.join(clauses)}."
 
 
 def _choose_counted(overview: Overview) -> Section | None:
@@ -159,6 +165,13 @@ def _describe_left_out(labels: Mapping[str, str], cells: Column) -> Iterator[str
         yield f"this leaves out the failed trials of {name_some(shares)}"
 
 
+def _describe_coverage(labels: Mapping[str, str], cells: Column) -> Iterator[str]:
+    """Yield whose values cover only the trials that had an outage."""
+    partial = {name: cell.outage_share for name, cell in cells.items() if cell.outage_share}
+    if shares := [f"{labels[name]} ({share})" for name, share in partial.items()]:
+        yield f"only the trials with an outage count for {name_some(shares)}"
+
+
 def _list_counts(section: Section, measure: Measure) -> dict[str, PatternCell]:
     """Return a mean count of messages of the algorithms that have one."""
     cells = section.show(measure).items()
@@ -186,12 +199,13 @@ def _describe_property(chart: PatternChart, row: Property) -> Iterator[str]:
             cited.add(pattern.section.conditions.name)
             yield f"{pattern.title}: {'; '.join(_describe_marks(chart, pattern, row))}."
     # Otherwise the patterns that are not named would pass for harmless
-    failed = {it.section.conditions.name for it in chart.patterns if it.list_marks([row])}
-    if count := len(failed - cited):
-        others = f"{spell_number(count)} other pattern{'s' if count > 1 else ''}"
-        yield FAILED_ELSEWHERE[row].format(others)
+    failed = [it for it in chart.patterns if it.list_marks([row])]
+    if uncited := [it for it in failed if it.section.conditions.name not in cited]:
+        yield _describe_uncited(uncited, row)
+    early = [*_describe_early_failures(chart)] if row is Property.TERMINATION else []
+    yield from early
     tested = [own for own in chart.patterns if any(it.is_tested for it in own.cells[row].values())]
-    if tested and not named:
+    if tested and not named and not early:
         text = NOTHING_FAILED[row]
         if chart.omits_cuts:
             text = f"apart from cut:every, {text}"
@@ -201,9 +215,34 @@ def _describe_property(chart: PatternChart, row: Property) -> Iterator[str]:
     yield from _describe_gaps(chart, row)
 
 
+def _describe_uncited(patterns: Sequence[Pattern], row: Property) -> str:
+    """Count some columns that have marks, and say what failed in them."""
+    others = count_other_patterns(len({it.section.conditions.name for it in patterns}))
+    if row is Property.UNIQUENESS:
+        return f"Two leaders also occurred under {others}."
+    cells = [cell for pattern in patterns for cell in pattern.cells[row].values()]
+    # Those that only wait for a majority list no symptom
+    return f"{capitalize(others)} also had {_name_symptoms(cells) or Symptom.NO_LEADER.noun}."
+
+
+def _describe_early_failures(chart: PatternChart) -> Iterator[str]:
+    """Say whose first elections failed. No column is named, since its fault never came."""
+    found = [it for pattern in chart.patterns for it in pattern.early_failures.items()]
+    if found:
+        who = _name_algorithms(chart, [*dict(found)])
+        how_often = "" if all(is_always for _, is_always in found) else " sometimes"
+        yield f"Before the fault: {who}{how_often} had {Symptom.FAILED_FIRST_ELECTION.noun}."
+
+
+def _name_symptoms(cells: Iterable[PatternCell]) -> str:
+    """Join the symptoms of some cells, worst first, or return an empty string."""
+    seen = {symptom for cell in cells for symptom in cell.symptoms}
+    return join_names((it.noun for it in Symptom if it in seen), "or") if seen else ""
+
+
 def _weigh(pattern: Pattern, row: Property) -> tuple[int, int, float]:
     """Return how many algorithms have a mark in a column, how many always, and the longest bar."""
-    marked = [cell for cell in pattern.cells[row].values() if cell.mark]
+    marked = [cell for cell in pattern.cells[row].values() if cell.marked]
     lengths = [math.inf if cell.text == TO_THE_END else cell.length or 0.0 for cell in marked]
     return len(marked), sum(cell.is_always_marked for cell in marked), max(lengths, default=0.0)
 
@@ -288,11 +327,16 @@ def _describe_marks(chart: PatternChart, pattern: Pattern, row: Property) -> Ite
     cells = {name: pattern.get(row, name) for name in chart.labels}
     groups = defaultdict[tuple[Mark, bool], list[str]](list)
     for name, cell in cells.items():
-        if cell.mark:
+        if cell.mark and cell.marked:
             groups[cell.mark, not cell.is_always_marked].append(name)
-    clears_others = len(groups) == 1 and all(cell.is_tested for cell in cells.values())
+    # One whose first elections all failed was not tested either
+    are_tested = all(it.is_tested and (it.marked or not it.mark) for it in cells.values())
+    clears_others = len(groups) == 1 and are_tested
     for (mark, is_occasional), names in groups.items():
         what = mark.value.replace("waits", "wait") if len(names) > 1 else mark.value
+        if symptoms := _name_symptoms(cells[name] for name in names):
+            cause = f" ({what})" if mark in (Mark.HORIZON, Mark.GUARD) else ""
+            what = f"had {symptoms}{cause}"
         if is_occasional:
             what = f"sometimes {what}"
         yield f"{_name_algorithms(chart, names, clears_others)} {what}"

@@ -22,7 +22,7 @@ from bench.report.data.classification import (
 from bench.report.data.classification import WORST_FIRST as WORST_FIRST
 from bench.report.data.classification import Outcome as Outcome
 from bench.report.data.classification import Symptom as Symptom
-from bench.report.data.grouping import CellKey, Values, group_trials
+from bench.report.data.grouping import CellKey, Values, count_logged, group_trials
 from bench.report.data.results import Results, once
 from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.format_names_and_units import format_ms, format_time, format_whole_ms, link_delay
@@ -51,7 +51,8 @@ class Cases(NamedTuple):
     """The trials of a cell that have one symptom."""
 
     numbers: Values = np.empty(0, dtype=int)  # as `trace` takes them
-    # How long these trials had two leaders or, under any other symptom, downtime
+    # How long these trials had two leaders or, under any other symptom, downtime.
+    # For spurious elections, only of the trials whose fault cannot have caused that itself
     median_s: float = math.nan
     longest_s: float = math.nan
     lasting: int = 0  # trials that still had two leaders when they ended
@@ -100,6 +101,11 @@ class Ending(NamedTuple):
         if math.isinf(seconds):
             return TO_THE_END
         return f"median {format_length(seconds, self.has_slow_links)}"
+
+    @property
+    def is_spared(self) -> bool:
+        """Return whether it has trials, and none had any downtime."""
+        return 0 < self.spared == self.trials
 
     @property
     def notable(self) -> list[Symptom]:
@@ -220,14 +226,16 @@ def list_endings(results: Results) -> dict[CellKey, Ending]:
     is_wrong = _mark_wrong(valid).to_numpy()
     has_slow_links = mark_slow_links(valid).to_numpy()
     spurious = count_spurious_elections(valid).to_numpy()
+    lengths = {it: valid["overlap_anywhere"].to_numpy() for it in TWO_LEADERS}
+    downtimes = valid["downtime_s"].to_numpy()
+    lengths[Symptom.SPURIOUS_ELECTION] = np.where(_mark_disrupted(valid), math.nan, downtimes)
     places = valid["outcome"].cat.codes.to_numpy()  # in `WORST_FIRST`
     column = cache(lambda name: valid[name].to_numpy())
 
     def collect(symptom: Symptom, rows: Values) -> Cases:
-        length = "overlap_anywhere" if symptom in TWO_LEADERS else "downtime_s"
         return Cases(
             np.sort(column("trial")[rows]),
-            *_measure_lengths(column(length)[rows]),
+            *_measure_lengths(lengths.get(symptom, downtimes)[rows]),
             lasting=int(is_lasting[rows].sum()),
             most_elections=spurious[rows].max(),
         )
@@ -281,6 +289,11 @@ def _mark_counted(trials: pd.DataFrame) -> "dict[str, pd.Series[bool]]":
         "guarded": trials["guard"] != "",
         "waiting": _mark_waiting(trials),
     }
+
+
+def _mark_disrupted(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials whose fault hit the leader, or left it no majority."""
+    return (count_logged(trials, lambda entry: entry.removes_leader) > 0) | trials["no_majority"]
 
 
 def _mark_waiting(trials: pd.DataFrame) -> "pd.Series[bool]":

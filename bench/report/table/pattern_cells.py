@@ -2,7 +2,8 @@
 
 A cell is a length or a count, and has a mark if something failed. No threshold decides that.
 
-Both come from the cell's `Ending`. To name a symptom in the opening lines, give it a `Mark`.
+Both come from the cell's `Ending`. To name a symptom in the opening lines, add it to `SYMPTOMS`,
+and outside Termination also give it a `Mark`.
 """
 
 import math
@@ -14,7 +15,6 @@ from bench.report.data.measures import IDLE_MESSAGES, MESSAGES, Caveat, Measure
 from bench.report.table.cells import Cell
 from bench.report.table.outcomes import TO_THE_END, Ending, Symptom
 from bench.report.table.sections import Section
-from bench.trial.cut_outcome import REPEATED_ELECTIONS
 from bench.trial.faults.spec import FaultSpec
 from bench.trial.format_names_and_units import NOT_TESTED
 
@@ -41,16 +41,18 @@ SYMPTOMS = {
 
 
 class Mark(Enum):
-    """What failed in a cell. The value follows the name of an algorithm in a sentence."""
+    """What failed in a cell. The value follows the name of an algorithm in a sentence.
+
+    Under Termination, a sentence names the cell's `symptoms` instead.
+    """
 
     NO_LEADER = "had no leader"
     TWO_LEADERS = "had split brain"
     STALE_LEADER = "had a stale leader"
-    NO_AGREEMENT = "ended without agreement"
-    FIRST_ELECTION = "failed in the first election, before the fault"
-    ENDLESS = "agreed on a leader, but never stopped sending"
-    UNSTABLE = f"had {REPEATED_ELECTIONS}"
-    HORIZON = "did not finish before the horizon"
+    UNFINISHED = "did not finish"
+    ENDLESS = "never stopped sending"
+    UNSTABLE = "had no stable one"
+    HORIZON = "reached the horizon"
     GUARD = "ran into the limit on messages and timers"
     NO_QUORUM = "waits for a majority"
 
@@ -66,10 +68,11 @@ class PatternCell(NamedTuple):
     text: str
     length: float | None = None  # of its bar, in seconds, messages, or as a fraction of the trials
     mark: Mark | None = None
-    marked: int = 0  # trials that have the mark
+    marked: int = 0  # trials that have the mark, and for which the pattern is to blame
     trials: int = 0
     is_tested: bool = True
     outages: str = ""  # behind a median of 0, as in `80 in 3/20`
+    symptoms: tuple[Symptom, ...] = ()  # of the marked trials, under Termination
 
     @property
     def is_failure(self) -> bool:
@@ -169,14 +172,19 @@ def measure_termination(ending: Ending) -> PatternCell:
         Mark.NO_QUORUM: ending.waiting,
         Mark.UNSTABLE: ending.count_trials(*UNSTABLE),
         Mark.GUARD: ending.guarded,
-        Mark.FIRST_ELECTION: ending.count_trials(Symptom.FAILED_FIRST_ELECTION),
         Mark.ENDLESS: ending.count_trials(Symptom.ENDLESS_MESSAGES),
         Mark.HORIZON: ending.stopped,
     }
-    mark = next((cause for cause in causes if causes[cause] == count), Mark.NO_AGREEMENT)
-    return PatternCell(
+    mark = next((cause for cause in causes if causes[cause] == count), Mark.UNFINISHED)
+    cell = PatternCell(
         ending.format_share(count), count / ending.trials, mark, count, ending.trials
     )
+    if mark is Mark.NO_QUORUM:
+        return cell
+    # A fault that never came is not to blame
+    early = Symptom.FAILED_FIRST_ELECTION
+    later = [it for it in ending.symptoms if it in SYMPTOMS[Property.TERMINATION] and it != early]
+    return cell._replace(marked=count - ending.count_trials(early), symptoms=tuple(later))
 
 
 def measure_cost(messages: Cell) -> PatternCell:

@@ -23,7 +23,7 @@ from bench.trial.faults.spec import read_fault
 
 TIMES = (Property.FAULT_TOLERANCE, Property.UNIQUENESS)
 CAUSES = {  # below a value and its symptoms
-    Mark.HORIZON: "reached the horizon",
+    Mark.HORIZON: Mark.HORIZON.value,
     Mark.GUARD: "too many events",
     Mark.NO_QUORUM: Mark.NO_QUORUM.value,
 }
@@ -39,7 +39,7 @@ def list_pattern_grids(overview: Overview) -> list[Grid]:
     grids = []
     for pattern in chart.patterns:
         older = _find_older(overview, pattern)
-        has_marks = pattern.list_marks() or (older and older.list_marks())
+        has_marks = pattern.list_failures() or (older and older.list_failures())
         if pattern.section.key in shown and not has_marks:
             continue
         columns = []

@@ -26,7 +26,7 @@ from bench.report.table.pattern_cells import (
 from bench.report.table.sections import Section, list_sections, order_algorithms
 from bench.report.table.sheets import list_sheets
 from bench.trial.faults.spec import FaultSpec, read_fault
-from bench.trial.format_names_and_units import capitalize_title
+from bench.trial.format_names_and_units import capitalize_title, spell_number
 
 
 class Pattern(NamedTuple):
@@ -57,10 +57,24 @@ class Pattern(NamedTuple):
         marks = set[Hashable]()
         for row in rows:
             for name, cell in self.cells[row].items():
-                if cell.mark:
+                if cell.mark and cell.marked:
                     marks.add((row, name, True))
                     marks.add((row, name, cell.mark.is_by_design))
         return marks
+
+    def list_failures(self) -> set[Hashable]:
+        """Return the marks, and who failed before the fault, for which it is not to blame."""
+        return self.list_marks() | {(name, "first election") for name in self.early_failures}
+
+    @property
+    def early_failures(self) -> dict[str, bool]:
+        """Return who had failed first elections, and whether in every trial."""
+        found = {}
+        for name, cell in self.cells[Property.TERMINATION].items():
+            count = self.section.endings[name].count_trials(Symptom.FAILED_FIRST_ELECTION)
+            if count and cell.is_failure:
+                found[name] = count == cell.trials
+        return found
 
 
 class PatternChart(NamedTuple):
@@ -75,7 +89,7 @@ class PatternChart(NamedTuple):
 
     @property
     def is_drawn(self) -> bool:
-        return any(pattern.has_fault or pattern.list_marks() for pattern in self.patterns)
+        return any(pattern.has_fault or pattern.list_failures() for pattern in self.patterns)
 
 
 @once
@@ -92,11 +106,11 @@ def make_pattern_chart(book: Results) -> PatternChart | None:
         overview.sheet.n,
     )
     # What only a fold has must not hide that an algorithm failed
-    seen = set[Hashable]().union(*(pattern.list_marks() for pattern in shown))
+    seen = set[Hashable]().union(*(pattern.list_failures() for pattern in shown))
     for pattern in everything:
-        if pattern.list_marks() - seen:
+        if pattern.list_failures() - seen:
             shown.append(pattern)
-            seen |= pattern.list_marks()
+            seen |= pattern.list_failures()
 
     names = [*overview.names, *order_algorithms(book.main)]
     settings = book.metadata.settings
@@ -119,6 +133,11 @@ def format_open_headline(overview: Overview) -> str:
     sections = [section for sheet in list_sheets(book.main) for section in sheet.sections]
     sections += [pattern.section for pattern in chart.patterns]
     return overview.format_headline([*sections, *list_sections(select_simulated_loss(book))])
+
+
+def count_other_patterns(count: int) -> str:
+    """Return `two other patterns`, for those that an opening line does not name."""
+    return f"{spell_number(count)} other pattern{'s' if count > 1 else ''}"
 
 
 def _list_patterns(part: Results, overview: Overview, remark: str = "") -> Iterator[Pattern]:
@@ -166,7 +185,7 @@ def _choose_sizes(patterns: list[Pattern], n: int) -> list[Pattern]:
     shown = []
     seen = set[Hashable]()
     for pattern in sorted(patterns, key=lambda it: abs(it.section.n - n)):
-        facts = [*pattern.list_marks(), *pattern.cells[Property.COST]]
+        facts = [*pattern.list_failures(), *pattern.cells[Property.COST]]
         # A brief split brain at one size must not hide one that never ends at another
         overlaps = pattern.cells[Property.UNIQUENESS].items()
         facts += [(name, TO_THE_END) for name, cell in overlaps if cell.text == TO_THE_END]

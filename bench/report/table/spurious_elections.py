@@ -9,6 +9,7 @@ from bench.report.data.results import Results
 from bench.report.table.outcomes import Cases, Symptom, format_length
 from bench.report.table.overview import Overview
 from bench.report.table.pattern_cells import is_fault
+from bench.report.table.patterns import count_other_patterns
 from bench.report.table.sections import Section, list_sections
 from bench.trial.format_names_and_units import capitalize_title, name_some
 
@@ -45,6 +46,7 @@ def describe_spurious_elections(overview: Overview) -> Iterator[str]:
     """Name the sections with the most of them, with the longest downtime, or another algorithm."""
     book = overview.book
     found = [*_list_unstable(book.main), *_list_unstable(book.simulation, " (simulated)")]
+    uncited = {it.section.conditions.name for it in found}  # several sizes count once
     if overview.is_digest:  # which leaves the failure patterns to "All cells"
         found = [it for it in found if it.is_plain or it.section.conditions.spec.only_watches]
     if not found:
@@ -59,7 +61,10 @@ def describe_spurious_elections(overview: Overview) -> Iterator[str]:
         facts = {*it.cases, *worst.intersection([("most", it.most[0]), ("longest", it.longest[0])])}
         if facts - named:
             named |= facts
+            uncited.discard(it.section.conditions.name)
             yield f"{it.title}: {_describe(book, it)}."
+    if uncited:
+        yield f"Spurious elections also occurred under {count_other_patterns(len(uncited))}."
     yield WHAT_COUNTS
     if any("random-pauses" in it.section.conditions.spec.names for it in found):
         yield "Under random-pauses, a leader that was only paused counts as healthy."
@@ -78,7 +83,7 @@ def _list_unstable(part: Results, remark: str = "") -> Iterator[Unstable]:
 
 
 def _describe(book: Results, unstable: Unstable) -> str:
-    """Count the trials, and give the most elections and the longest downtime of any."""
+    """Count the trials, and give the most elections and the longest downtime that is theirs."""
     labels = {name: book.variant(name).label for name in unstable.cases}
     owners = {name: f" ({label})" if len(labels) > 1 else "" for name, label in labels.items()}
     endings = unstable.section.endings

@@ -13,7 +13,13 @@ from bench._support.plural import pluralize
 from bench._support.shell_commands import format_command
 from bench.engines.base.clock import UNATTRIBUTED_WAIT, describe_short_times
 from bench.engines.base.handler_errors import identify_error
-from bench.report.data.classification import OUTCOMES, Symptom, mark_cut_off, mark_symptoms
+from bench.report.data.classification import (
+    OUTCOMES,
+    UNELECTED,
+    Symptom,
+    mark_cut_off,
+    mark_symptoms,
+)
 from bench.report.data.grouping import CELL_COLUMNS, mark_every_cut, mark_faults
 from bench.report.data.results import Results, keep_rows
 from bench.report.narrative.clocks import name_clocks
@@ -24,7 +30,12 @@ from bench.report.narrative.run_metadata import (
 )
 from bench.report.table.outcomes import list_endings
 from bench.trial.execution_record import StopReason
-from bench.trial.format_names_and_units import fault_title, format_availability, name_some
+from bench.trial.format_names_and_units import (
+    fault_title,
+    format_availability,
+    join_names,
+    name_some,
+)
 from bench.trial.judge_election import PERIODIC_HINT
 from bench.trial.withheld import explain_withheld
 
@@ -154,20 +165,19 @@ def describe_searches(results: Results) -> Iterator[str]:
 
 
 def describe_failures(results: Results) -> str | None:
-    """Count the trials that did not end with one leader or had split brain, with their faults."""
+    """Count the trials of each symptom that is a failure, with their faults."""
     valid = keep_rows(results.valid, ~mark_every_cut(results.valid))
-    kinds = {
-        "did not end with one leader": valid[~valid["elected"]],
-        "had split brain": valid[mark_symptoms(valid, Symptom.SPLIT_BRAIN)],
-    }
     parts = []
-    for words, failed in kinds.items():
+    for symptom in (*UNELECTED, Symptom.SPLIT_BRAIN):
+        failed = valid[mark_symptoms(valid, symptom)]
         elections = map(results.conditions, failed["fault"].unique())
         if faults := list(dict.fromkeys(fault_title(election.fault) for election in elections)):
-            parts.append(f"{len(failed):,} {words} ({_list_some(faults)})")
+            is_early = symptom is Symptom.FAILED_FIRST_ELECTION
+            where = "before the fault" if is_early else _list_some(faults)
+            parts.append(f"{len(failed):,} had {symptom.noun} ({where})")
     if not parts:
         return None
-    text = f"Of the run's {pluralize(len(valid), 'trial')}, {', and '.join(parts)}"
+    text = f"Of the run's {pluralize(len(valid), 'trial')}, {join_names(parts)}"
     if cut_off := mark_cut_off(valid).sum():
         text += f"; the horizon stopped {cut_off:,}"
     return text

@@ -140,7 +140,7 @@ def _read_failures(ending: Ending) -> Record:
 
 
 def _explain(section: Section, name: str) -> Iterator[str]:
-    """Say why values of a cell are missing, or cannot be compared."""
+    """Say why values of a cell are missing, cover only some trials, or cannot be compared."""
     messages, latency, time = (section.show(it)[name] for it in (MESSAGES, LATENCY, section.time))
     if not messages.ending.reached:
         yield f"{Outcome.NOT_TESTED.value}: {MEANINGS[Outcome.NOT_TESTED]}"
@@ -148,6 +148,8 @@ def _explain(section: Section, name: str) -> Iterator[str]:
         yield f"two leaders: {Outcome.NOT_TESTED.value}, since {MEANINGS[Outcome.NOT_TESTED]}"
     if messages.has_failed:
         yield messages.failures
+    if coverage := section.show(ALL_MESSAGES)[name].coverage:
+        yield f"all messages: {coverage}"
     # A table marks who differs from the fastest, but that changes with the size
     if not section.is_comparable:
         time = time._replace(caveat=time.caveat or Caveat.DETECTION)

@@ -51,6 +51,18 @@ def test_on_an_overlay_the_opening_line_ranks_by_links_alone(tmp_path):
     assert "255" not in said
 
 
+def test_a_mean_over_only_the_trials_with_an_outage_says_so(tmp_path):
+    given = {"topology": "ring", "overlay": "complete", "fault": "crash:f1", "messages": 20}
+    groups = (
+        trials(all_messages=[60, None, None], **given | served([0.1, 0.0, 0.0])),
+        trials("raft", **given | served(0.0)),
+    )
+    line = say(tmp_path, *groups)["Messages"]
+    assert line.endswith("; only the trials with an outage count for Bully (1 of 3); no outage for Raft.")
+    notes = tabulate_summary(run_of(tmp_path / "again", *groups))["note"]
+    assert ["all messages: only the 1 of 3 trials with an outage" in it for it in notes] == [True, False]
+
+
 def test_the_page_and_the_summary_have_the_mean_and_a_table_the_median(tmp_path):
     run = run_of(tmp_path / "run", trials(all_messages=[50, 50, 80, None], **CRASH))
     assert [line["All messages"] for line in list_lines(run)] == ["60"]

@@ -12,7 +12,7 @@ from bench.report.data.classification import Symptom
 from bench.report.page.all_cells import tabulate_everything
 from bench.report.page.html_report import build_report
 from bench.report.table.grids import Grid
-from bench.report.table.warnings import list_warnings
+from bench.report.table.warnings import describe_failures, list_warnings
 from bench.report.text.summary_csv import tabulate_summary
 from bench.report.text.text_blocks import list_blocks
 from tests.faulty_algorithms.repeating import ForgetsOne, Repeats, RepeatsBesidePulse, Ticks
@@ -128,7 +128,52 @@ def test_a_fault_that_never_came_is_not_blamed(tmp_path):
     early = CRASH | FAILED | {"stop": "quiescent", "serves_at_end": False, "faults_planned": 1, "faults_fired": 0}
     said = say(tmp_path, trials(**CRASH), trials("bully", 2, **early))
     assert said["Fault tolerance"] == "Leader crash: 200 ms (Bully) of downtime."
-    assert said["Termination"].endswith("Bully sometimes failed in the first election, before the fault.")
+    assert said["Termination"] == "Before the fault: Bully sometimes had a failed first election."
+
+
+def test_failed_first_elections_are_named_apart_from_the_failures_of_a_pattern(tmp_path):
+    leaderless = CRASH | FAILED | {"stop": "quiescent", "serves_at_end": False}
+    early = leaderless | {"faults_planned": 1, "faults_fired": 0, "fault_log": ""}
+    groups = trials(**leaderless), trials(**early), trials(**early | {"fault": "pause:f1,for=1s"})
+    assert say(tmp_path, *groups)["Termination"].splitlines() == [
+        "Leader crash: Bully sometimes had no leader.",
+        "Before the fault: Bully sometimes had a failed first election.",
+    ]
+    assert describe_failures(run_of(tmp_path / "again", *groups)) == (
+        "Of the run's 3 trials, 2 had a failed first election (before the fault) and 1 had no leader (leader crash)"
+    )
+
+
+@pytest.mark.parametrize(
+    ("columns", "words"),
+    [
+        ({"livelock": True}, "livelock"),
+        ({"verdict": "split", "serves_at_end": True}, "disagreement"),
+        (FAILED | {"stop": "quiescent", "serves_at_end": False}, "no leader"),
+        (FAILED | {"serves_at_end": True, "agreed_at_stop": True, "endless_message": "Won"}, "endless messages"),
+    ],
+)
+def test_termination_names_the_symptom_that_the_cell_lists(tmp_path, columns, words):
+    groups = [trials(**CRASH | columns | {"fault": fault}) for fault in ("leader-crash", "pause:leader,for=1s")]
+    named, others = say(tmp_path, *groups)["Termination"].splitlines()
+    assert named.endswith(f": Bully had {words}.")
+    assert others == f"One other pattern also had {words}."
+
+
+def test_stability_counts_the_patterns_that_it_does_not_name(tmp_path):
+    groups = [trials(fault=f"pause:f1,for={it}s", n=[5, 8], spurious_elections=1, **served(0.1)) for it in (1, 2, 3)]
+    _, others, _ = say(tmp_path, *groups)["Stability"].splitlines()
+    assert others == "Spurious elections also occurred under two other patterns."
+
+
+@pytest.mark.parametrize(
+    ("target", "role", "ending"),
+    [("leader", "leader", "was 1."), ("f1", "follower", "was 2, and the longest downtime 200 ms.")],
+)
+def test_spurious_elections_are_not_charged_with_the_failover_of_the_fault(tmp_path, target, role, ending):
+    fault = f"pause:{target},for=1s"
+    paused = CRASH | {"fault": fault, "fault_log": f"{fault}: pause 7 ({role}) after 0s"}
+    assert say(tmp_path, trials(**paused, spurious_elections=2))["Stability"].splitlines()[0].endswith(ending)
 
 
 def test_a_median_of_zero_does_not_hide_an_outage(tmp_path):

@@ -92,7 +92,7 @@ def test_every_output_has_the_same_axis(results):
     for text in outputs:
         words = " ".join(re.findall(r"\w+", re.sub(rf"\(.*?\)|\\midrule|{ideas}", "", text)))
         assert re.search("0 10 30 .{,40}Bully 100 100 100 Ring 100 80 20", words)
-    assert re.search("30% loss[^:]*: Ring sometimes ended without", outputs[0])
+    assert re.search("30% loss[^:]*: Ring sometimes had (no leader|disagreement)", outputs[0])
 
 
 @pytest.mark.parametrize(

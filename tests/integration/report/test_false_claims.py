@@ -127,7 +127,7 @@ PLACES = (exit_code, summary, headline, table, compare, regress, notebook)
 ALARMS = {
     exit_code: "1",
     summary: r"no leader|split brain|\d of 10",
-    headline: "had split brain|ended without agreement|did not finish",
+    headline: "had split brain|had no leader|had disagreement|reached the horizon",
     table: "✗",
 }
 ALARMS |= {

@@ -21,7 +21,7 @@ def test_an_election_that_never_ends_is_named_in_run_and_trace(tmp_path):
         "--horizon",
         "300ms",
     )
-    reason = "election-bench: tests.helpers.nodes:Chatters, n=3, none: messages keep circulating: Ping, "
+    reason = "election-bench: tests.helpers.nodes:Chatters, n=3, none: messages never stop (mostly Ping)"
     for command in (("run", *grid, "-t", "2", "--no-report", "-o", str(tmp_path / "run")), ("trace", *grid)):
         done = bench(*command, code=1)
         assert done.stderr.count(reason) == 1, done.stderr
@@ -74,7 +74,7 @@ def test_on_real_processes_it_is_over_long_before_the_horizon(tmp_path):
         "--no-report",
     )
     done = bench("run", *grid, "-o", str(tmp_path / "run"), code=1)
-    assert "messages keep circulating: Ping, " in done.stderr
+    assert "messages never stop (mostly Ping)" in done.stderr
     (row,) = read_rows(tmp_path / "run")
     assert row.stop == "horizon"
     assert row.messages < 200_000, "until its horizon of 22 s it would send three times as many"

@@ -29,3 +29,11 @@ def test_a_trial_without_a_verdict_says_what_happened(fault, changes, ending):
     assert row.verdict == "unknown"
     assert re.match(f"{ending}, ", make_playback(log).steps[-1].text)
     assert re.search(f": {ending}, ", format_trace(log).splitlines()[0])
+
+
+@pytest.mark.parametrize("fault", ["none", "leader-crash"])
+def test_a_message_that_never_stops_is_no_disagreement(fault):
+    _, log = play("tests.faulty_algorithms.repeating:Repeats", faults=fault)
+    text = format_trace(log)
+    assert ": agreed on a leader, but Invite never stops, " in text.splitlines()[0]
+    assert text.splitlines()[-2].endswith("messages never stop (mostly Invite).")

@@ -21,9 +21,7 @@ def scenario(algorithm: str) -> Scenario:
 
 @pytest.mark.parametrize("name", ["Turns", "Chatters"])
 def test_messages_that_circle_are_named(name: str) -> None:
-    assert str(diagnose_nontermination(scenario(f"tests.helpers.nodes:{name}"))).startswith(
-        "messages keep circulating: Ping, "
-    )
+    assert diagnose_nontermination(scenario(f"tests.helpers.nodes:{name}")) == "messages never stop (mostly Ping)"
 
 
 def test_votes_that_split_are_named() -> None:
@@ -67,7 +65,7 @@ def test_verify_names_it_and_each_failure_has_files_of_its_own(tmp_path: Path) -
         out=tmp_path,
     )
     assert run_verify(question, said.append) == 1
-    assert any("messages keep circulating: Ping" in line for line in said)
+    assert any("messages never stop (mostly Ping)" in line for line in said)
     names = {f"{name}-n2{more}.html" for name, more in (("Turns", ""), ("Turns", "-2"), ("TwoLeaders", ""))}
     assert {path.name for path in tmp_path.glob("*.html")} > names
     assert len(list(tmp_path.glob("*.html"))) == 4

@@ -70,7 +70,8 @@ def check_clause(clause, cells, chart):
     for name, cell in cells.items():
         if name in names:
             assert cell.mark is not None
-            assert clause.replace("wait ", "waits ").endswith(cell.mark.value)
+            words = [symptom.noun for symptom in cell.symptoms] or [cell.mark.value]
+            assert all(it in clause.replace("wait ", "waits ") for it in words)
             assert ("sometimes" in clause) == (cell.marked < cell.trials)
         elif clause.startswith("all but"):
             assert (cell.is_tested, cell.mark) == (True, None)
@@ -93,7 +94,7 @@ def check_lines(run, edit=str):
         uncited = 0
         for line in edit(text).splitlines():
             title, _, rest = line.removesuffix(".").partition(": ")
-            if more := re.search(r"under (\w+) other pattern", line):
+            if more := re.search(r"(\w+) other pattern", line.lower()):
                 uncited = [*map(spell_number, range(10))].index(more[1])
                 continue
             if title not in columns:

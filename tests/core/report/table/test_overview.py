@@ -170,7 +170,7 @@ def test_a_crash_that_the_horizon_prevented_has_no_downtime(tmp_path):
     assert run.trials["downtime_s"].isna().all()
     said = dict(list_findings(run.textbook))
     assert said["Fault tolerance"] == "Leader crash: not tested."
-    assert said["Termination"] == "Leader crash: Raft failed in the first election, before the fault."
+    assert said["Termination"] == "Before the fault: Raft had a failed first election."
 
 
 def test_an_algorithm_that_the_older_run_lacks_is_named(tmp_path):

@@ -39,7 +39,7 @@ def test_a_cell_with_a_failed_trial_is_never_best(tmp_path, flaw):
 def test_the_warning_counts_split_brain_although_its_trials_ended_with_one_leader(tmp_path):
     groups = trials(overlap_s=[0.1, 0.0]), trials("raft", overlap_s=0.1), trials(fault="loss:0.1", **FAILED)
     (warning,) = list_warnings(run_of(tmp_path / "run", *groups))
-    assert re.findall(r"(\d) (?:trials|did not end|had split)", warning.text) == ["4", "1", "1"]
+    assert re.findall(r"(\d) (?:trials|had no leader|had split)", warning.text) == ["4", "1", "1"]
 
 
 def test_the_only_cell_that_succeeded_is_not_bold(tmp_path):

@@ -77,7 +77,7 @@ def test_those_that_did_not_replace_a_leader_are_named_apart(tmp_path):
     assert said["Fault tolerance"] == (
         "Leader crash: 200 ms (Bully) to 400 ms (Raft) of downtime; Ring sometimes had no leader."
     )
-    assert said["Termination"] == "Leader crash: Ring sometimes did not finish before the horizon."
+    assert said["Termination"] == "Leader crash: Ring sometimes had no leader (reached the horizon)."
     assert "| no leader in 2 of 3 |" in read_markdown(tmp_path)
 
 
@@ -101,7 +101,7 @@ def test_counts_under_loss_are_given_for_each_algorithm_and_called_simulated(tmp
     lossy = [trials(name, **LOSSY | SIMULATED, verdict=own, within_model=False) for name, own in verdicts.items()]
     said = say(tmp_path, trials(TEXTBOOK, **CRASH), *lossy)
     assert said["Termination"] == (
-        "Crash, 10% loss (simulated): Ring and Lamport sometimes ended without agreement.\n"
+        "Crash, 10% loss (simulated): Ring and Lamport sometimes had disagreement.\n"
         "Crash, 10% loss (simulated): not tested for Bully."
     )
     folded = collect_folded_tables(load_results(tmp_path / "run"))
