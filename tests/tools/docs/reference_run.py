@@ -13,7 +13,6 @@ from pathlib import Path
 from bench.report.data.load import load_results
 from bench.report.page.embedded_traces import list_played
 from bench.report.page.html_report import build_report
-from bench.report.text.summary_csv import ORIGINAL
 from tests import ROOT
 
 REFERENCE = ROOT / "results" / "reference"
@@ -37,7 +36,6 @@ def store(run: Path, target: Path) -> None:
     page = build_report(target)  # so that its commands name this directory
     page.write_text(FIGURE_LINKS.sub("", page.read_text()))
     shutil.rmtree(target / "figures")
-    (target / ORIGINAL).unlink()  # git already shows an edit of the summary
 
 
 if __name__ == "__main__":
