@@ -13,7 +13,7 @@ from bench._support.own_packages import IS_CHECKOUT, SUITE_ROOT
 PREFIX = "algorithms."
 SUITE_DIRECTORY = Path(SUITE_ROOT, "algorithms")
 SUITE_MODULES = frozenset(
-    "__init__ effects formula model node node_clock parameter payload reelection theorem".split()  # noqa: SIM905
+    "__init__ effects formula local_clock model node parameter payload reelection theorem".split()  # noqa: SIM905
 )
 # The suite's tests set it, so that they pass whatever a user has added
 DIRECTORY_VARIABLE = "ELECTION_BENCH_TEST_ALGORITHMS"
