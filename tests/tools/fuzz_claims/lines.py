@@ -7,6 +7,7 @@ from statistics import fmean, median
 from typing import NamedTuple
 
 from bench.report.data.grouping import needs_quorum
+from bench.trial.faults.spec import read_fault
 from tests.tools.fuzz_claims.places import (
     FAILS,
     LATENCY,
@@ -53,6 +54,10 @@ def doubt_one(line: Line, trials: Trials) -> Doubts:
             "(?i)failover|split brain|two leaders|wrong", head
         ):
             continue
+        if head == "Messages" and is_idle(line.label):
+            if text != "—":
+                yield "the messages of the first election are not the cost of an idle cluster"
+            continue
         if (head, text) == ("Messages", "—") and elects_by_heartbeats(mine):
             continue
         if head in ("Latency, ms", "Latency, interval") and any(map(awaits_fault_end, mine)):
@@ -66,6 +71,12 @@ def doubt_one(line: Line, trials: Trials) -> Doubts:
                 yield "it was tested"
         elif head in CHECKS and not CHECKS[head](text, mine):
             yield f"{head.lower()} is wrong"
+
+
+def is_idle(label: str) -> bool:
+    """Whether no fault is injected while a cluster is watched, so that its cost is a rate."""
+    fault, _ = split_label(label)
+    return read_fault(fault).only_watches
 
 
 def find_void(rows: list[Row], label: str) -> list[Trials]:
@@ -237,6 +248,7 @@ def is_with_range(text: str, rows: list[Row]) -> bool:
 CHECKS: dict[str, Check] = {
     "Elected": is_share,
     "Messages": is_mean_count,
+    "Idle messages/s": lambda text, rows: text == "—" or is_median("idle_messages_s", scale=1)(text, rows),
     "Latency, ms": is_median(*LATENCY),
     "Latency, interval": lambda text, rows: any(map(is_real, rows)) or is_interval(text, rows),
     "Failover, ms": lambda text, rows: text == "—" or is_median("failover_time_s")(text, rows),
