@@ -32,7 +32,7 @@ class Guard:
     """
 
     group: int | None = None
-    scratch = ""
+    scratch: str = ""
 
     def watch(self, pid: int) -> None:
         """Guard a process, before it starts any child."""

@@ -38,8 +38,7 @@ MEANINGS = {
     Outcome.DISAGREEMENT: "a leader was elected, but the trial ended before all settled on it",
     Outcome.ENDLESS_MESSAGES: "all nodes follow one leader, but a message that is not Periodic "
     "never stops",
-    Outcome.ABORTED: "a leader was elected, but an error, the horizon or the limit on messages "
-    "and timers stopped the trial",
+    Outcome.ABORTED: "a leader was elected, but an error or a limit stopped the trial",
     Outcome.STALE_LEADER: "an old leader beside a new one; the algorithm declares that it cannot "
     "commit without a majority",
     Outcome.NOT_TESTED: "the fault was not injected or ended too soon, or the clocks cannot tell",

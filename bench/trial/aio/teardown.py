@@ -16,7 +16,7 @@ from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppres
 from bench.trial.aio.machine import Machine
 from bench.trial.aio.network import EventLoop
 from bench.trial.aio.scheduler import UNCATCHABLE
-from bench.trial.loader.io_guard import Refusal
+from bench.trial.loader.io_guard import RefusedCallError
 
 MAX_CANCELLATIONS = 10  # of a task; it may catch them
 
@@ -30,7 +30,7 @@ def shut_down(machine: Machine, loop: EventLoop) -> None:
         for _ in range(MAX_CANCELLATIONS):
             for task in asyncio.all_tasks(loop):
                 task.cancel()
-            with suppress(Refusal, SystemExit, *UNCATCHABLE):
+            with suppress(RefusedCallError, SystemExit, *UNCATCHABLE):
                 loop.run_ready()
     loop.is_over = True
     for task in asyncio.all_tasks(loop):

@@ -36,7 +36,7 @@ FILE_EVENTS = frozenset(
 WATCHED = frozenset({"import", *REFUSED, *FILE_EVENTS})
 
 
-class Refusal(BaseException):
+class RefusedCallError(BaseException):
     """Unwinds a program at a refused call. It is no `Exception`, so that few programs catch it."""
 
 
@@ -103,7 +103,7 @@ def audit(event: str, arguments: tuple[Any, ...]) -> None:
         if not is_library_loading():
             refuse(f"calls {event}")
     elif guard.is_sealed:
-        raise Refusal
+        raise RefusedCallError
     else:
         guard.watch_files(event, *arguments)
 
@@ -118,7 +118,7 @@ def refuse(what: str, why: str = NOT_SIMULATED) -> NoReturn:
             if is_users_frame(frame)
         )
         guard.refused = f"the program {what}{next(lines, '')}, {why}"
-    raise Refusal(what)
+    raise RefusedCallError(what)
 
 
 def is_library_loading() -> bool:

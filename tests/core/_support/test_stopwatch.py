@@ -11,8 +11,8 @@ from bench._support.host.core_waits import CoreWaits
 @pytest.fixture
 def machine(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
     """A clock, and the seconds that each of two threads has waited."""
-    machine = SimpleNamespace(now=0.0, waited=[0, 0], monotonic=lambda: machine.now)
-    monkeypatch.setattr(stopwatch, "time", machine)
+    machine = SimpleNamespace(now=0.0, waited=[0, 0])
+    monkeypatch.setattr(stopwatch, "monotonic", lambda: machine.now)
     monkeypatch.setattr(stopwatch, "list_threads", lambda pid: [0, 1])
     monkeypatch.setattr(stopwatch, "read_core_waits", lambda it: CoreWaits(round(1e9 * machine.waited[it])))
     return machine

@@ -6,7 +6,7 @@ import builtins
 from tests import ROOT
 
 # These are not an `Exception`, on purpose: a user's handler must not catch them by accident
-UNCATCHABLE = {"HandlerTimeoutError"}
+UNCATCHABLE = {"HandlerTimeoutError", "RefusedCallError"}
 
 
 def list_bases() -> dict[str, set[str]]:

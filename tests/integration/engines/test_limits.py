@@ -3,7 +3,6 @@
 import math
 import os
 import time
-from types import SimpleNamespace
 
 import pytest
 from msgspec.structs import replace
@@ -170,7 +169,7 @@ def test_a_log_that_misses_the_election_blames_no_algorithm(launcher):
 
 def test_a_node_that_works_off_its_inbox_is_not_given_up(monkeypatch):
     now = [0.0]
-    monkeypatch.setattr("bench._support.host.stopwatch.time", SimpleNamespace(monotonic=lambda: now[0]))
+    monkeypatch.setattr("bench._support.host.stopwatch.monotonic", lambda: now[0])
     memory = shm.SharedMemory(1, 0)
     deadline = ProgressDeadline(memory, {}, timeout=1.5)
     for _ in range(5):
