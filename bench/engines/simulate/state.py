@@ -170,6 +170,8 @@ class SimulationState:
         self.background_kinds = {kind for kind in kinds if is_background(kind)}
         self.periodic_kinds = {kind for kind in kinds if issubclass(kind, Periodic)}
         self.segment_kinds = {kind for kind in kinds if issubclass(kind, Segment)}
+        self.heartbeat_kinds = self.background_kinds - self.segment_kinds
+        self.paths = scenario.paths
         # These two include the set-up, like violations
         self.max_hop = 0
         self.false_suspicions = 0
