@@ -216,6 +216,7 @@ class Trial(Row, kw_only=True):
     # the most frequent type of message if messages went on long after that agreement
     agreed_at_stop: bool | None = None
     endless_message: str = ""
+    early_violations: int | None = None  # those of `violations` that preceded the faults
     # What an asyncio program did that may be a mistake, but did not fail the trial
     notes: str = ""
     # Not one column, but one for each node property: the leader's values by `leader_column`

@@ -287,7 +287,7 @@ def describe_one_sided_elections(
     if kept := len(cells & _find_electing(before)):
         yield f"the leader is no longer replaced in {pluralize(kept, 'cell')}"
     if contested := len(cells & _find_electing(after)):
-        yield f"the fault now causes an election in {pluralize(contested, 'cell')}"
+        yield f"there is now an election after the fault in {pluralize(contested, 'cell')}"
 
 
 def describe_other_parameters(before: set[CellKey], after: set[CellKey]) -> dict[str, str]:

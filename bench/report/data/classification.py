@@ -233,10 +233,23 @@ def mark_cut_off(trials: pd.DataFrame) -> "pd.Series[bool]":
     return (trials["stop"] == StopReason.HORIZON) & (trials["guard"] == "")
 
 
+def mark_cut_short(trials: pd.DataFrame) -> "pd.Series[bool]":
+    """Mark the trials that a horizon of the user's choice stopped, which may be too short."""
+    return mark_cut_off(trials) & ~trials["elected"] & (trials["option_horizon"] != "auto")
+
+
 def mark_unreached(trials: pd.DataFrame) -> "pd.Series[bool]":
     """Mark the trials that failed, or that the horizon stopped, before their first fault."""
     is_due = (trials["faults_planned"] > 0) & (trials["faults_fired"] == 0)
     return is_due & ((trials["stop"] == StopReason.HORIZON) | ~trials["elected"])
+
+
+def mark_early(trials: pd.DataFrame, symptom: Symptom) -> "pd.Series[bool]":
+    """Mark the trials whose fault is not to blame for a symptom, since it came later or never."""
+    if symptom is not Symptom.SPLIT_BRAIN:
+        return mark_unreached(trials)
+    is_harmless = (trials["early_violations"] == trials["violations"]) & (trials["overlap_s"] == 0)
+    return mark_unreached(trials) | (is_harmless & (trials["violations"] > 0))
 
 
 def mark_no_majority(trials: pd.DataFrame) -> "pd.Series[bool]":

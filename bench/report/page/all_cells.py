@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator
 import numpy as np
 import pandas as pd
 
-from bench.report.data.classification import mark_cut_off, mark_shared_terms
+from bench.report.data.classification import mark_cut_off, mark_cut_short, mark_shared_terms
 from bench.report.data.grouping import CELL_COLUMNS, Values, depends_on_delta, group_trials
 from bench.report.data.measures import ALL_MESSAGES, IDLE_MESSAGES, LEADERLESS, MESSAGES, Measure
 from bench.report.data.results import Results
@@ -181,8 +181,9 @@ def _format_optional(value: float | None, write: Callable[[float], str] = format
 def _mark_causes(trials: pd.DataFrame) -> "dict[str, pd.Series[bool]]":
     """Mark what the symptoms do not say, by the words for its count. Most count valid trials."""
     is_valid = ~trials["invalid"]
+    may_be_slow = mark_cut_short(trials) & (trials["violations"] == 0)
     return {
-        "✗ {:,} violated a property": trials["broken"],
+        "✗ {:,} violated a property": trials["broken"] & ~may_be_slow,
         "{:,} had split brain that the safety property forbids": mark_shared_terms(trials),
         "{:,} had no quorum left": is_valid & trials["no_quorum"].isin([True]),
         "{:,} reached the horizon": is_valid & mark_cut_off(trials),

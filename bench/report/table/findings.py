@@ -11,7 +11,7 @@ from typing import NamedTuple
 from bench._support.plural import pluralize
 from bench.report.data.measures import ALL_MESSAGES, IDLE_MESSAGES, MESSAGES, Measure
 from bench.report.data.results import Results
-from bench.report.table.outcomes import TO_THE_END, Symptom
+from bench.report.table.outcomes import BEFORE_FAULT, TO_THE_END, Symptom
 from bench.report.table.overview import Overview, make_overview
 from bench.report.table.pattern_cells import NOT_TIMED, Mark, PatternCell, Property, measure_cost
 from bench.report.table.patterns import (
@@ -202,7 +202,7 @@ def _describe_property(chart: PatternChart, row: Property) -> Iterator[str]:
     failed = [it for it in chart.patterns if it.list_marks([row])]
     if uncited := [it for it in failed if it.section.conditions.name not in cited]:
         yield _describe_uncited(uncited, row)
-    early = [*_describe_early_failures(chart)] if row is Property.TERMINATION else []
+    early = [*_describe_early(chart, row)]
     yield from early
     tested = [own for own in chart.patterns if any(it.is_tested for it in own.cells[row].values())]
     if tested and not named and not early:
@@ -225,13 +225,17 @@ def _describe_uncited(patterns: Sequence[Pattern], row: Property) -> str:
     return f"{capitalize(others)} also had {_name_symptoms(cells) or Symptom.NO_LEADER.noun}."
 
 
-def _describe_early_failures(chart: PatternChart) -> Iterator[str]:
-    """Say whose first elections failed. No column is named, since its fault never came."""
-    found = [it for pattern in chart.patterns for it in pattern.early_failures.items()]
-    if found:
-        who = _name_algorithms(chart, [*dict(found)])
-        how_often = "" if all(is_always for _, is_always in found) else " sometimes"
-        yield f"Before the fault: {who}{how_often} had {Symptom.FAILED_FIRST_ELECTION.noun}."
+def _describe_early(chart: PatternChart, row: Property) -> Iterator[str]:
+    """Say what failed before the fault. No column is named, since none is to blame."""
+    found = [it for pattern in chart.patterns for it in pattern.list_early(row)]
+    clauses = []
+    for symptom in Symptom:
+        if own := [it for it in found if it.symptom is symptom]:
+            who = _name_algorithms(chart, [*dict.fromkeys(it.name for it in own)])
+            how_often = "" if all(it.is_always for it in own) else " sometimes"
+            clauses.append(f"{who}{how_often} had {symptom.noun}")
+    if clauses:
+        yield f"{capitalize(BEFORE_FAULT)}: {'; '.join(clauses)}."
 
 
 def _name_symptoms(cells: Iterable[PatternCell]) -> str:
@@ -278,17 +282,20 @@ def _describe_downtime(chart: PatternChart) -> Iterator[str]:
 
     pattern = min(faulty, key=order)
     cells = {name: pattern.get(Property.FAULT_TOLERANCE, name) for name in chart.labels}
-    # A median of 0 would deny those outages
-    timed = {name: it for name, it in cells.items() if it.length is not None and not it.outages}
+    # A median that includes trials without an outage would understate the others
+    endings = pattern.section.endings
+    partial = [name for name, ending in endings.items() if Symptom.OUTAGE in ending.notable]
+    timed = {
+        name: it for name, it in cells.items() if it.length is not None and name not in partial
+    }
     clauses = []
     if timed:
         clauses.append(f"{_format_ends(chart.labels, timed, ' ms')} of {chart.time.name.lower()}")
     # Who is quickest depends on the size, and a title names only a size other than the table's
     if timed and chart.has_other_sizes and pattern.section.n == chart.n:
         clauses[0] += f" among {chart.n:,} nodes"
-    for name, ending in pattern.section.endings.items():
-        if Symptom.OUTAGE in ending.notable:
-            clauses.append(f"{chart.labels[name]} had an {ending.describe(Symptom.OUTAGE)}")
+    for name in partial:
+        clauses.append(f"{chart.labels[name]} had an {endings[name].describe(Symptom.OUTAGE)}")
     clauses += _describe_marks(chart, pattern, Property.FAULT_TOLERANCE)
     if untested := [name for name, cell in cells.items() if not cell.is_tested]:
         clauses.append(_describe_untested(chart, untested))

@@ -3,7 +3,7 @@
 from bench.report.data.results import Results
 from bench.report.table.entries import Entries
 from bench.report.table.grids import Entry, Tone
-from bench.report.table.outcomes import Ending, Outcome
+from bench.report.table.outcomes import BEFORE_FAULT, Ending, Outcome
 from bench.report.table.pattern_cells import SYMPTOMS, PatternCell, Property, measure_section
 from bench.report.table.sections import Section, list_sections
 
@@ -40,8 +40,10 @@ def _format_outcome(overlap: PatternCell, ending: Ending) -> Entry:
         outcome = Outcome.SPLIT_BRAIN if overlap.is_failure else Outcome.STALE_LEADER
         unit = "" if overlap.length is None else " ms"
         lines.append(f"{outcome.value}, {overlap.text}{unit}")
-        if overlap.marked < overlap.trials:
+        if 0 < overlap.marked < overlap.trials:
             lines.append(f"in {overlap.marked:,} of {overlap.trials:,}")
+        elif not overlap.marked:
+            lines.append(BEFORE_FAULT)
     lines += [ending.describe(it) for it in ending.symptoms if it in SYMPTOMS[Property.TERMINATION]]
     if not lines:
         return Entry(Outcome.ONE_LEADER.value if overlap.is_tested else overlap.text)

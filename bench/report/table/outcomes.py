@@ -13,6 +13,8 @@ from bench.report.data.classification import (
     TWO_LEADERS,
     UNELECTED,
     count_spurious_elections,
+    mark_cut_short,
+    mark_early,
     mark_outcome,
     mark_served,
     mark_symptoms,
@@ -30,6 +32,7 @@ from bench.trial.format_names_and_units import format_ms, format_time, format_wh
 # From this link delay on, a fraction of a millisecond is only the jitter of the machine
 SLOW_LINK_S = 0.01
 TO_THE_END = "to the end"  # in place of a length that only the end of the trial has limited
+BEFORE_FAULT = "before the fault"
 MEANINGS = {
     Outcome.SPLIT_BRAIN: "two leaders that can both act, however briefly",
     Outcome.FAILED_FIRST_ELECTION: "the nodes never agreed on a first leader, so the fault was "
@@ -56,6 +59,12 @@ class Cases(NamedTuple):
     longest_s: float = math.nan
     lasting: int = 0  # trials that still had two leaders when they ended
     most_elections: float = math.nan  # the spurious ones of the worst trial
+    early: int = 0  # trials that had it before their fault, which may never have come
+
+    @property
+    def blamed(self) -> int:
+        """Count the trials in which the fault may have caused it."""
+        return len(self.numbers) - self.early
 
 
 class Ending(NamedTuple):
@@ -89,8 +98,11 @@ class Ending(NamedTuple):
         return f"{count:,} of {self.trials:,}"
 
     def describe(self, symptom: Symptom) -> str:
-        """Say how often a symptom occurred, and of an outage also for how long."""
-        text = f"{symptom.value} in {self.format_share(self.count_trials(symptom))}"
+        """Say how often a symptom occurred, and when; of an outage, also for how long."""
+        cases = self.symptoms[symptom]
+        text = f"{symptom.value} in {self.format_share(len(cases.numbers))}"
+        if cases.early and symptom is not Symptom.FAILED_FIRST_ELECTION:
+            text += f", {cases.early:,} {BEFORE_FAULT}" if cases.blamed else f", {BEFORE_FAULT}"
         return f"{text}, {self.outage_length}" if symptom is Symptom.OUTAGE else text
 
     @property
@@ -115,8 +127,8 @@ class Ending(NamedTuple):
     def failures(self) -> str:
         """Say how many trials did not end with one leader, and why if one symptom is the cause."""
         count = self.trials - self.elected
-        causes = (it.value for it in UNELECTED if self.count_trials(it) == count)
-        return f"{next(causes, 'unfinished')} in {self.format_share(count)}"
+        causes = (it for it in self.symptoms if it in UNELECTED and self.count_trials(it) == count)
+        return next(map(self.describe, causes), f"unfinished in {self.format_share(count)}")
 
     def format_ms(self, seconds: float) -> str:
         """Format a time of its trials in ms, with the digits that mean something on their links."""
@@ -220,6 +232,7 @@ def list_endings(results: Results) -> dict[CellKey, Ending]:
     valid = results.valid
     counted = {name: marks.to_numpy(bool) for name, marks in _mark_counted(valid).items()}
     has_symptom = {it: mark_symptoms(valid, it).to_numpy() for it in Symptom}
+    is_early = {it: mark_early(valid, it).to_numpy() for it in Symptom}
     has_two = mark_symptoms(valid, *TWO_LEADERS).to_numpy()
     is_lasting = (mark_lasting(valid) & ~valid["real"]).to_numpy()
     is_wrong = _mark_wrong(valid).to_numpy()
@@ -237,6 +250,7 @@ def list_endings(results: Results) -> dict[CellKey, Ending]:
             *_measure_lengths(lengths.get(symptom, downtimes)[rows]),
             lasting=int(is_lasting[rows].sum()),
             most_elections=spurious[rows].max(),
+            early=int(is_early[symptom][rows].sum()),
         )
 
     endings = {}
@@ -275,8 +289,7 @@ def _mark_counted(trials: pd.DataFrame) -> "dict[str, pd.Series[bool]]":
     is_measured = trials["overlap_anywhere"].notna()
     is_reached = ~mark_unreached(trials)
     is_stopped = ~trials["elected"] & (trials["stop"] == StopReason.HORIZON)
-    is_cut_short = is_stopped & (trials["option_horizon"] != "auto")
-    is_too_short = mark_outcome(trials, Outcome.NOT_TESTED) | is_cut_short
+    is_too_short = mark_outcome(trials, Outcome.NOT_TESTED) | mark_cut_short(trials)
     return {
         "elected": trials["elected"],
         "reached": is_reached,

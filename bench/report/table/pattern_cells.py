@@ -148,12 +148,13 @@ def _format_outages(ending: Ending) -> str:
 
 def measure_uniqueness(ending: Ending) -> PatternCell:
     """Return the worst trial's time with two leaders: of split brain, or else of a stale one."""
-    symptom = next((it for it in ending.symptoms if it in TWO_LEADERS), None)
-    if symptom is None:
+    seen = [it for it in ending.symptoms if it in TWO_LEADERS]
+    if not seen:
         return NOT_SEEN if ending.timed else UNTESTED
+    symptom = next((it for it in seen if ending.symptoms[it].blamed), seen[0])
     cases = ending.symptoms[symptom]
     mark = Mark.TWO_LEADERS if symptom is Symptom.SPLIT_BRAIN else Mark.STALE_LEADER
-    cell = PatternCell(SAME_TERM, None, mark, len(cases.numbers), ending.trials)
+    cell = PatternCell(SAME_TERM, None, mark, cases.blamed, ending.trials)
     if cases.lasting:
         return cell._replace(text=TO_THE_END)
     if cases.longest_s > 0:
@@ -182,9 +183,9 @@ def measure_termination(ending: Ending) -> PatternCell:
     if mark is Mark.NO_QUORUM:
         return cell
     # A fault that never came is not to blame
-    early = Symptom.FAILED_FIRST_ELECTION
-    later = [it for it in ending.symptoms if it in SYMPTOMS[Property.TERMINATION] and it != early]
-    return cell._replace(marked=count - ending.count_trials(early), symptoms=tuple(later))
+    blamed = (it for it, cases in ending.symptoms.items() if cases.blamed)
+    symptoms = tuple(it for it in blamed if it in SYMPTOMS[Property.TERMINATION])
+    return cell._replace(marked=count - (ending.trials - ending.reached), symptoms=symptoms)
 
 
 def measure_cost(messages: Cell) -> PatternCell:

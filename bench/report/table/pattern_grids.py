@@ -108,7 +108,7 @@ def _format_cell(pattern: Pattern, row: Property, name: str) -> Entry:
     if cell.mark in CAUSES:
         lines.append(CAUSES[cell.mark])
     # A symptom may say all that the value does
-    if lines and (lines[0].startswith(text) or lines[0].endswith(f" in {text}")):
+    if lines and (lines[0].startswith(text) or f" in {text}" in lines[0]):
         text = lines.pop(0)
     return Entry(text, tone, "\n".join(lines))
 

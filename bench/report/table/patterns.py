@@ -29,6 +29,14 @@ from bench.trial.faults.spec import FaultSpec, read_fault
 from bench.trial.format_names_and_units import capitalize_title, spell_number
 
 
+class EarlySymptom(NamedTuple):
+    """A symptom that an algorithm had before the fault."""
+
+    name: str
+    symptom: Symptom
+    is_always: bool
+
+
 class Pattern(NamedTuple):
     """A column: one failure pattern at one size."""
 
@@ -64,17 +72,16 @@ class Pattern(NamedTuple):
 
     def list_failures(self) -> set[Hashable]:
         """Return the marks, and who failed before the fault, for which it is not to blame."""
-        return self.list_marks() | {(name, "first election") for name in self.early_failures}
+        early = [it for row in Property for it in self.list_early(row)]
+        return self.list_marks() | {(it.name, it.symptom) for it in early}
 
-    @property
-    def early_failures(self) -> dict[str, bool]:
-        """Return who had failed first elections, and whether in every trial."""
-        found = {}
-        for name, cell in self.cells[Property.TERMINATION].items():
-            count = self.section.endings[name].count_trials(Symptom.FAILED_FIRST_ELECTION)
-            if count and cell.is_failure:
-                found[name] = count == cell.trials
-        return found
+    def list_early(self, row: Property) -> Iterator[EarlySymptom]:
+        """Yield what failed in a row before the fault."""
+        for name, cell in self.cells[row].items():
+            for symptom in self.list_symptoms(row, name):
+                count = self.section.endings[name].symptoms[symptom].early
+                if count and cell.is_failure:
+                    yield EarlySymptom(name, symptom, count == cell.trials)
 
 
 class PatternChart(NamedTuple):

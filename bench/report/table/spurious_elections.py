@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from bench._support.plural import pluralize
 from bench.report.data.results import Results
-from bench.report.table.outcomes import Cases, Symptom, format_length
+from bench.report.table.outcomes import BEFORE_FAULT, Cases, Symptom, format_length
 from bench.report.table.overview import Overview
 from bench.report.table.pattern_cells import is_fault
 from bench.report.table.patterns import count_other_patterns
@@ -73,13 +73,11 @@ def describe_spurious_elections(overview: Overview) -> Iterator[str]:
 def _list_unstable(part: Results, remark: str = "") -> Iterator[Unstable]:
     for section in list_sections(part):
         endings = section.endings.items()
-        if cases := {
-            name: it.symptoms[SPURIOUS] for name, it in endings if SPURIOUS in it.symptoms
-        }:
-            size = pluralize(section.n, "node")
-            yield Unstable(
-                f"{capitalize_title(section.short_title)}, {size}{remark}", section, cases
-            )
+        cases = {name: it.symptoms[SPURIOUS] for name, it in endings if SPURIOUS in it.symptoms}
+        if cases:
+            is_blamed = any(it.blamed for it in cases.values())
+            when = capitalize_title(section.short_title if is_blamed else BEFORE_FAULT)
+            yield Unstable(f"{when}, {pluralize(section.n, 'node')}{remark}", section, cases)
 
 
 def _describe(book: Results, unstable: Unstable) -> str:

@@ -18,6 +18,7 @@ from bench.report.data.classification import (
     UNELECTED,
     Symptom,
     mark_cut_off,
+    mark_early,
     mark_symptoms,
 )
 from bench.report.data.grouping import CELL_COLUMNS, mark_every_cut, mark_faults
@@ -28,7 +29,7 @@ from bench.report.narrative.run_metadata import (
     format_unfinished,
     shorten_run_path,
 )
-from bench.report.table.outcomes import list_endings
+from bench.report.table.outcomes import BEFORE_FAULT, list_endings
 from bench.trial.execution_record import StopReason
 from bench.trial.format_names_and_units import (
     fault_title,
@@ -170,11 +171,12 @@ def describe_failures(results: Results) -> str | None:
     parts = []
     for symptom in (*UNELECTED, Symptom.SPLIT_BRAIN):
         failed = valid[mark_symptoms(valid, symptom)]
-        elections = map(results.conditions, failed["fault"].unique())
-        if faults := list(dict.fromkeys(fault_title(election.fault) for election in elections)):
-            is_early = symptom is Symptom.FAILED_FIRST_ELECTION
-            where = "before the fault" if is_early else _list_some(faults)
-            parts.append(f"{len(failed):,} had {symptom.noun} ({where})")
+        is_early = mark_early(failed, symptom)
+        elections = map(results.conditions, failed.loc[~is_early, "fault"].unique())
+        places = [BEFORE_FAULT] if is_early.any() else []
+        places += dict.fromkeys(fault_title(election.fault) for election in elections)
+        if places:
+            parts.append(f"{len(failed):,} had {symptom.noun} ({_list_some(places)})")
     if not parts:
         return None
     text = f"Of the run's {pluralize(len(valid), 'trial')}, {join_names(parts)}"
@@ -274,7 +276,7 @@ def _format_culprit(results: Results, broken: pd.DataFrame) -> str:
 
 def _format_broken_cells(results: Results, broken: pd.DataFrame) -> str:
     """List three algorithms and faults of broken trials, and count the others."""
-    is_early = mark_symptoms(broken, Symptom.FAILED_FIRST_ELECTION)
+    is_early = mark_early(broken, Symptom.SPLIT_BRAIN)
     cells = broken[["algorithm", "fault"]].assign(is_early=is_early).drop_duplicates()
     places = []
     for name, fault, failed_first in cells.itertuples(index=False, name=None):

@@ -11,10 +11,14 @@ from bench.report.compare.failures import compare_outcomes
 from bench.report.data.classification import Symptom
 from bench.report.page.all_cells import tabulate_everything
 from bench.report.page.html_report import build_report
+from bench.report.table.findings import list_findings
 from bench.report.table.grids import Grid
-from bench.report.table.warnings import describe_failures, list_warnings
+from bench.report.table.warnings import describe_failures, describe_violations, list_warnings
 from bench.report.text.summary_csv import tabulate_summary
 from bench.report.text.text_blocks import list_blocks
+from bench.runs.storage.reader import read_events
+from bench.trial.critical_path.find_path import find_critical_path
+from tests.faulty_algorithms.homework import LeadsAtFirst
 from tests.faulty_algorithms.repeating import ForgetsOne, Repeats, RepeatsBesidePulse, Ticks
 from tests.helpers.fake_runs import read_lines
 from tests.helpers.nightly import parametrize
@@ -124,6 +128,35 @@ def test_nodes_that_agree_at_the_horizon_do_not_disagree(tmp_path, algorithm, op
     assert ("mostly Invite" in said and "Periodic" in said) == (outcome == "endless messages")
 
 
+def test_a_horizon_that_is_too_short_violates_no_property(tmp_path):
+    run = simulate(tmp_path, "raft", "leader-crash", horizon="700ms")
+    (cell,) = read_lines(tabulate_everything(run))
+    assert cell["What went wrong"] == "aborted in 1 of 1, before the fault (trial 0); 1 reached the horizon (trial 0)"
+    log = read_events(run.folder, 0)
+    assert log.ending.startswith("agreed on a leader")
+    assert not find_critical_path(log).lacks_agreement
+
+
+def test_a_split_brain_before_the_fault_is_not_blamed_on_it(tmp_path):
+    run = simulate(tmp_path, LeadsAtFirst, "crash:f1")
+    said = {it.topic: it.text for it in list_findings(run.textbook)}
+    assert said["Uniqueness"] == "Before the fault: LeadsAtFirst had split brain."
+    assert describe_failures(run).endswith("1 had split brain (before the fault)")
+    assert "LeadsAtFirst before “" in describe_violations(run)
+
+
+@pytest.mark.parametrize("later", [{"violations": 2}, {"overlap_s": 0.1}], ids=["violation", "overlap"])
+def test_a_fault_is_blamed_for_a_split_brain_that_also_follows_it(tmp_path, later):
+    early = CRASH | {"violations": 1, "early_violations": 1}
+    groups = trials(**early), trials(**early | later)
+    assert say(tmp_path, *groups)["Uniqueness"].splitlines() == [
+        "Leader crash: Bully sometimes had split brain.",
+        "Before the fault: Bully sometimes had split brain.",
+    ]
+    (cell,) = read_lines(tabulate_everything(run_of(tmp_path / "again", *groups)))
+    assert cell["What went wrong"].startswith("split brain in 2 of 2, 1 before the fault")
+
+
 def test_a_fault_that_never_came_is_not_blamed(tmp_path):
     early = CRASH | FAILED | {"stop": "quiescent", "serves_at_end": False, "faults_planned": 1, "faults_fired": 0}
     said = say(tmp_path, trials(**CRASH), trials("bully", 2, **early))
@@ -179,10 +212,12 @@ def test_spurious_elections_are_not_charged_with_the_failover_of_the_fault(tmp_p
 def test_a_median_of_zero_does_not_hide_an_outage(tmp_path):
     groups = (
         trials(fault="crash:f1", **served([0.0, 0.0, 0.0, 0.1, 0.3])),
+        trials("ring", fault="crash:f1", **served([0.0, 0.1, 0.5])),
         trials("raft", fault="crash:f1", **served(0.0)),
     )
-    line = say(tmp_path, *groups)["Fault tolerance"]
-    assert line.endswith(": 0 ms (Raft) of downtime; Bully had an outage in 2 of 5, median 200 ms.")
+    ranked, *partial = say(tmp_path, *groups)["Fault tolerance"].removesuffix(".").split("; ")
+    assert ranked.endswith(": 0 ms (Raft) of downtime")
+    assert partial == ["Bully had an outage in 2 of 5, median 200 ms", "Ring had an outage in 2 of 3, median 300 ms"]
 
 
 def test_a_deposed_successor_is_named_by_the_opening_lines_and_by_compare(tmp_path):

@@ -122,6 +122,7 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
         "leaders": 1,
         "term": 2,
         "violations": 0,
+        "early_violations": 0,
         "within_model": True,
         "unlucky": False,
         "no_quorum": False,
@@ -231,6 +232,15 @@ def a_guard_stops_a_storm_while_a_leader_serves() -> tuple[Columns, Columns]:
     history.elect(10, leader=0, voters=[0, 1, 2])
     row = history.row(stop=StopReason.HORIZON, guard="30,450 messages")
     return asdict(row), {"guard": "30,450 messages", "downtime_s": None, "availability": None, "serves_at_end": True}
+
+
+@written
+def two_nodes_win_the_election_before_the_fault() -> tuple[Columns, Columns]:
+    history = History("bully", fault="pause:f1,for=1s")
+    history.elect(1, leader=2, voters=[0, 2])
+    history.follow(5, leader=1, nodes=[1])
+    history.inject(10, "pause", 0)
+    return asdict(history.row(counted_from=10_000_000)), {"violations": 1, "early_violations": 1}
 
 
 @written

@@ -29,6 +29,7 @@ def test_a_violation_is_judged_by_what_preceded_it(second_leader_ms, setup, is_b
     history.inject(10, "pause", 0)
     row = history.row(counted_from=10 * MS, setup=setup, max_hop=50 * MS, false_suspicions=2)
     assert (row.violations, row.within_model, row.is_broken) == (1, is_bug, is_bug)
+    assert row.early_violations == (second_leader_ms < 10)
 
 
 @pytest.mark.parametrize(("latency", "is_bug"), [("800us", True), ("1200us", False)])
