@@ -37,6 +37,8 @@ def describe_events(
         elif event.what == EventKind.ELECT:
             words = election_template(event, followed.get(event.node, 0), ids)
             followed[event.node] = event.leader
+        elif event.what == EventKind.CRASH:
+            followed.pop(event.node, None)
         peer = ids[event.peer]
         links = f": links {format_links(event.links, ids.__getitem__)}" if event.links else ""
         said = words.format(text=text, peer=peer, links=links, leader=event.leader, term=event.term)

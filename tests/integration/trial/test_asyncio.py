@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 import warnings
+from pathlib import Path
 
 import election_bench
 import pytest
@@ -14,7 +15,7 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults.catalogue import FAULTS
 from tests import BIN, ROOT
 from tests.conftest import list_examples
-from tests.helpers.asyncio_programs import BALLOT, HEAD, VOTE, simulate
+from tests.helpers.asyncio_programs import BALLOT, HEAD, VOTE, simulate, write_program
 from tests.helpers.commands import bench
 from tests.helpers.needs import need_linux
 from tests.helpers.virtual_trials import STEP_NS, plan, run_real, run_simulated
@@ -55,6 +56,27 @@ def test_both_engines_give_the_same_trial(algorithm, fault):
     assert (real.verdict, real.violations, real.error, real.notes) == ("elected", 0, "", "")
     assert (real.leader, real.term, real.messages) == (simulated.leader, simulated.term, simulated.messages)
     assert real.downtime_s == pytest.approx(simulated.downtime_s, abs=0.001)
+
+
+def test_a_restarted_node_of_an_implicit_election_agrees_on_real_processes(tmp_path):
+    body = """
+    model = replace(AsyncioNode.model, election="implicit")
+
+    async def main(self):
+        await asyncio.sleep(0.2)
+        self.leader = self.host if self.host < min(self.peers) else None
+        await asyncio.sleep(60)
+
+    def status(self):
+        return self.leader, 1
+    """
+    algorithm = write_program(tmp_path, body)
+    path = Path(algorithm.removesuffix(":Probe"))
+    path.write_text(path.read_text().replace("from all_nodes import seen\n", ""))
+    (scenario,) = plan(algorithm, faults="crash:f1,for=1s", nodes=3)
+    with LauncherClient((algorithm,), fixed_cost_ns=STEP_NS) as launcher:
+        real, _ = run_real(launcher, scenario)
+    assert (real.verdict, real.leader, real.faults_fired) == ("elected", 1, run_simulated(scenario)[0].faults_fired)
 
 
 def test_an_unclosed_session_of_aiohttp_leaves_no_warning():

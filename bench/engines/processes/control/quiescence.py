@@ -60,9 +60,9 @@ class QuiescenceDetector:
         self.leaders = self.memory.column(shm.LEADER_ID)
         self.traffic = self.memory.column(shm.TRAFFIC)
         self.position_of = {identity: position for position, identity in enumerate(scenario.ids)}
-        # In an implicit election, only the leader knows who leads
+        # In an implicit election, only the leader knows who leads, but all others must decline
         is_implicit = scenario.node_class.model.election == "implicit"
-        self.implicit = {0} if is_implicit else set[int]()
+        self.implicit = {shm.NO_LEADER_NAMED} if is_implicit else set[int]()
         self.check_interval = CHECK_INTERVAL if scenario.plan.crash_point is None else 0.001
         self.deadline = math.inf
         self.measuring = False
@@ -99,7 +99,7 @@ class QuiescenceDetector:
     # -- each node's view -------------------------------------------------------------------
 
     def leader_ids(self) -> list[int]:
-        """Return the id of each live node's leader, with 0 for none."""
+        """Return the word `LEADER_ID` of each live node."""
         return [self.leaders[position] for position in self.pids]
 
     def agreed_leader(self) -> Position | None:

@@ -484,7 +484,7 @@ class EventLoop(Journal, ABC):
                 self.log_leader(effect, now, done)
                 if effect.leader == self.own_id != self.words[LEADER_ID]:
                     self.words[shm.TOOK_OFFICE] = done
-                self.words[LEADER_ID] = effect.leader
+                self.words[LEADER_ID] = effect.leader or shm.NO_LEADER_NAMED
                 if self.sends_left and self.is_fatal_victory(effect):
                     self.die()
             elif type(effect) is SetTimer:
