@@ -106,7 +106,9 @@ def describe_failure(row: Row) -> str:
     if not isinstance(row, Trial):
         return row.verdict
     if row.stop == StopReason.HORIZON:
-        progress = f"{pluralize(row.messages, 'message')} in {pluralize(row.epochs, 'election')}"
+        progress = pluralize(row.messages, "message")
+        if row.epochs:  # a program may have no terms
+            progress += f" in {pluralize(row.epochs, 'election')}"
         if row.guard:
             return f"it does not end: the trial was stopped at the limit of {row.guard}"
         if row.endless_message:

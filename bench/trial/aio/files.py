@@ -3,6 +3,7 @@
 import os
 import shutil
 from collections import defaultdict
+from contextlib import suppress
 from enum import Flag, auto
 from typing import Any
 
@@ -81,6 +82,15 @@ class Files:
         self.uses[path] |= use
         if self.uses[path] == Use.READ | Use.WRITE:
             refuse(f"reads and writes {os.fsdecode(given)}", SHARED_STATE)
+
+
+def release_files(directory: str) -> None:
+    """Replace a directory with a copy, of which no file is open or locked."""
+    crashed = f"{directory}-crashed"
+    with suppress(PermissionError):  # Windows cannot move a file that is open
+        os.rename(directory, crashed)
+        shutil.copytree(crashed, directory, symlinks=True)
+        shutil.rmtree(crashed)
 
 
 def is_within(path: str, directory: str) -> bool:

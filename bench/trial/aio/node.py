@@ -1,8 +1,10 @@
 """Make the `Node` that engines run for an `AsyncioNode`."""
 
 import inspect
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from datetime import datetime
 from functools import partial
+from itertools import islice
 from math import inf
 from typing import Any, ClassVar
 from weakref import WeakSet
@@ -15,10 +17,12 @@ from algorithms.parameter import declared_properties
 from algorithms.theorem import PulseInSeconds
 from bench.errors import LoadError
 from bench.trial.aio.adapter import AsyncioNode
-from bench.trial.aio.files import make_uses
+from bench.trial.aio.files import make_uses, release_files
 from bench.trial.aio.packets import Kinds
 from bench.trial.aio.program import Description, Disk, Program
 from bench.trial.aio.teardown import collect_programs
+from bench.trial.guards.detect_nondeterminism import is_hashable_function
+from bench.trial.guards.reachable_values import list_reachable
 from bench.trial.loader.given_class import set_constants
 from bench.trial.loader.import_graph import OURS
 from bench.trial.loader.origin import Origin, origins
@@ -32,6 +36,7 @@ EXAMPLES = {
     "main": "async def main(self), which starts the program",
     "status": "def status(self), which returns the leader and its term",
 }
+REAL_CLOCKS = {datetime.now, datetime.utcnow, datetime.today}
 _running = WeakSet[Program]()  # the programs of this process that have not ended
 
 
@@ -56,6 +61,9 @@ class ProgramHost(Node):
 
     def on_recover(self, record: Message | None) -> None:
         if isinstance(record, Disk):
+            # A simulated crash cannot close the program's files, since that would run its code
+            if any(it.files.directory == record.path for it in _running):
+                release_files(record.path)
             self._program.files.directory = record.path
         self._program.start()
 
@@ -93,10 +101,12 @@ def describe_class(adapter: type[AsyncioNode], origin: Origin | None) -> dict[st
         packages.update(map(package_of, find_modules(origin)))
     parameters = {name: in_seconds(it) for name, it in adapter.parameters.items()}
     own = frozenset(packages - OURS)
+    notes = tuple(islice(describe_real_clocks(adapter), 1))
+    description = Description(adapter, kinds, own, make_uses(), partial(set_given, origin), notes)
     return {
         "__module__": __name__,
         "__doc__": adapter.__doc__,
-        "_description": Description(adapter, kinds, own, make_uses(), partial(set_given, origin)),
+        "_description": description,
         "_uses_directory": uses_directory(adapter),
         "_handlers": dict.fromkeys(kinds.messages, ProgramHost._receive),
         "label": adapter.label,
@@ -130,6 +140,14 @@ def uses_directory(adapter: type[AsyncioNode]) -> bool:
     """Return whether a method of the adapter mentions `directory`."""
     methods = inspect.getmembers_static(adapter, inspect.isfunction)
     return any("directory" in find_names(method.__code__) for _, method in methods)
+
+
+def describe_real_clocks(adapter: type[AsyncioNode]) -> Iterator[str]:
+    """Say where a program can reach a clock that no step replaces."""
+    for value, name, place in list_reachable(adapter):
+        if is_hashable_function(value) and value in REAL_CLOCKS:
+            wrong = "so any timeout that it measures is wrong, except with --clock wall"
+            yield f"it reads {name} ({place}), which stays real, {wrong}; use time.monotonic"
 
 
 def in_seconds(parameter: Parameter) -> Parameter:

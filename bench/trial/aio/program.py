@@ -48,6 +48,7 @@ class Description(NamedTuple):
     packages: frozenset[str]  # see `Machine`
     file_uses: defaultdict[str, Use]  # see `Files`
     prepare: Callable[[type], None]  # is called with each node's instance of the adapter's class
+    notes: tuple[str, ...]  # for every trial
 
 
 class Program:
@@ -78,6 +79,7 @@ class Program:
         self.packets = list[tuple[Id, Message]]()
         self.status: Status | None = None
         self.has_had_leader = False
+        self.usual_notes = description.notes
         self.notes = set[str]()
         self.main: asyncio.Task[None] | None = None
 
@@ -111,6 +113,8 @@ class Program:
         )
         self.started_s = self.loop.seconds
         self.main = self.loop.create_task(self.adapter.main())
+        for text in self.usual_notes:
+            self.note(text)
 
     def receive(self, source: Id, packet: Packet) -> None:
         self.start()

@@ -4,6 +4,7 @@ import asyncio
 import gc
 import os
 import random
+import re
 import sys
 import threading
 import time
@@ -143,6 +144,34 @@ def test_the_directory_survives_a_crash_but_no_trial_and_a_crash_runs_no_code(tm
     assert first[2] != other[2]
     assert not any(map(os.path.exists, (first[2], other[2], tmp_path / "farewell")))
     assert capsys.readouterr().out == ""
+
+
+def test_a_crash_releases_the_locks_on_files_and_loses_what_was_not_flushed(tmp_path):
+    pytest.importorskip("fcntl")
+    body = """
+    async def main(self):
+        import fcntl, sqlite3
+        self.file = open(os.path.join(self.directory, "pid"), "a+")
+        fcntl.flock(self.file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        self.store = sqlite3.connect(os.path.join(self.directory, "state"), timeout=0)
+        self.store.executescript("create table if not exists starts (number); insert into starts values (1)")
+        self.store.execute("insert into starts values (2)")  # this transaction stays open
+        self.file.seek(0)
+        self.see(self.file.read(), self.store.execute("select sum(number) from starts").fetchone()[0])
+        print("flushed", end="", file=self.file, flush=True)
+        print("buffered", file=self.file)
+    """
+    *_, again = watch(tmp_path, body, "strike:crash,node=0,at=100ms,for=100ms")
+    assert again[2:] == ("flushed", 4)
+
+
+def test_a_clock_that_stays_real_is_noted(tmp_path):
+    body = """
+    async def main(self):
+        self.seen_at = stamp()
+    """
+    row, _ = simulate(write_program(tmp_path, body, "from datetime import datetime\nstamp = lambda: datetime.now()"))
+    assert re.match(r"it reads datetime\.now \(probe\d+\.py, line 24\).*time\.monotonic", row.notes)
 
 
 def test_each_node_has_its_own_environment_and_arguments(tmp_path):
