@@ -7,7 +7,7 @@ all nodes if the algorithm elects by majority, otherwise of the nodes that are u
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from itertools import groupby
+from itertools import chain, groupby
 from operator import itemgetter
 from typing import NamedTuple
 
@@ -63,6 +63,7 @@ class ClusterState:
         self.model = model  # None for a real system
         self.by_majority = by_majority  # whether the algorithm elects by a majority of all nodes
         self.leading: dict[Position, LeadershipInterval] = {}
+        self.incumbent: Position | None = None  # as `serving` last found it
         self.followed: dict[Position, Id | None] = {}
         self.followers = defaultdict[Id | None, set[Position]](set)
         self.down = set(scenario.dead)
@@ -183,7 +184,11 @@ class ClusterState:
 
     def serving(self) -> LeadershipInterval | None:
         """Return the leadership of the node that serves, or None."""
-        return next((it for it in self.leading.values() if self.serves(it.position)), None)
+        # Followers in an implicit election support any leader, so the incumbent comes first
+        leaders = self.leading.keys()
+        candidates = chain([self.incumbent] if self.incumbent in leaders else [], leaders)
+        self.incumbent = next(filter(self.serves, candidates), None)
+        return None if self.incumbent is None else self.leading[self.incumbent]
 
 
 class Succession:

@@ -102,6 +102,17 @@ def test_deposing_a_leader_that_still_has_a_quorum_is_spurious_and_no_failover()
     assert history.measure() == Availability(0.1, 1.0, 1, 1, False, None, 0, True)
 
 
+def test_an_old_leader_that_wakes_does_not_depose_its_successor_in_an_implicit_election() -> None:
+    history = History("sublinear", leader=None)
+    history.elect(0, leader=0, voters=[0])
+    history.follow(0, leader=None, nodes=[1, 2])
+    history.inject(10, "pause", 0)
+    history.elect(40, leader=1, voters=[1])
+    history.inject(60, "resume", 0)
+    history.follow(61, leader=None, nodes=[0])
+    assert history.measure().leader_changes == 1
+
+
 def test_replacing_a_paused_leader_is_a_spurious_failover() -> None:
     history = History()
     history.inject(10, "pause", 0)
