@@ -38,7 +38,6 @@ from algorithms.theorem import Claims, Model, NamedVariant, Pulse
 EVENTS = ("init", "on_start", "on_timeout", "on_suspect", "on_trust", "on_recover")
 # The methods that only engines call, with the number of their arguments
 ENGINE_METHODS = {"deliver": 5, "fire": 2, "port_to": 2}
-YIELDING_NAMES = frozenset({"now", "_delta_s", "_release"})  # an algorithm may use them otherwise
 VARIADIC = 4  # code flag of a function that takes *args
 # Code flags of generators and coroutines, whose body a call does not run
 UNSTARTED = 0x20 | 0x80 | 0x200
@@ -245,7 +244,8 @@ class Node:
         settings = {*parent.parameters, *declared_properties(parent)}
         defaults = {name for name in names & settings if is_plain(own[name])}
         overridden = names.intersection(dir(parent)) - {"label", *defaults}
-        overridden -= {name for name in YIELDING_NAMES if parent._lacks(name)}
+        if parent._lacks("now"):  # an algorithm may use that name for something else
+            overridden.discard("now")
         if "claims" in own or all(name.startswith("__") for name in overridden):
             return
         if hasattr(parent, "claims"):
@@ -315,11 +315,6 @@ class Node:
             self.__due = {timer.name: now + timer.delay for timer in timers}
         return now
 
-    @_Computed
-    def _delta_s(self) -> float:
-        """Return the length of delta in seconds."""
-        return self.view.clock.delta_ns / 1e9
-
     @property
     def rng(self) -> random.Random:
         """Return the node's own random generator, seeded by its view."""
@@ -377,13 +372,6 @@ class Node:
             # Engines round delays to whole ns, so the clock itself may fall short of the timer
             self.view.clock.read(self.view.id, at_least=self.__due.pop(name, 0.0))
         self.on_timeout(name)
-
-    def _release(self) -> None:
-        """Release what this instance holds; engines call it once, when its trial is over.
-
-        In a simulation that includes instances that crashed. A real node that is killed cannot.
-        Only asyncio programs need it, and `Reelection` never wraps those.
-        """
 
     # -- effects -----------------------------------------------------------------------------------
 
@@ -450,7 +438,7 @@ class Node:
         self.effects.append(Save(record))
 
 
-NODE_NAMES = frozenset({*dir(Node), *Node.__annotations__}) - YIELDING_NAMES
+NODE_NAMES = frozenset({*dir(Node), *Node.__annotations__}) - {"now"}
 
 
 # Not a method, since a new name of `Node` could clash with one of a user's class

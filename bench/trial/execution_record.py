@@ -6,6 +6,7 @@ Times are in ns of one clock: CLOCK_MONOTONIC, the virtual clock, or that of a s
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from enum import StrEnum, auto
+from functools import lru_cache
 from itertools import pairwise
 from operator import attrgetter
 from typing import Any
@@ -512,6 +513,7 @@ def name_kinds(node_class: type[Node]) -> dict[type[Message], str]:
     return names
 
 
+@lru_cache  # each trial asks several times for each kind, and `issubclass` is slow for them
 def classify(message: type[Message]) -> str:
     """Return the class of a message kind: one of `CLASSES`, or `segment`, which no row counts."""
     if issubclass(message, Segment):

@@ -1,4 +1,4 @@
-"""Algorithms that use what the engines give a node besides events: its clock, segments and `_release`."""
+"""Algorithms that use what the engines give a node besides events: its clock, segments and a release."""
 
 import os
 from pathlib import Path
@@ -114,7 +114,7 @@ class Impatient(Hesitant):
 
 
 class OwnNow(Lease):
-    """Has its own `now`, as an attribute, and a helper that is called `_release`."""
+    """Has its own `now`, as an attribute."""
 
     def init(self):
         super().init()
@@ -124,9 +124,6 @@ class OwnNow(Lease):
         self.now += 1
         assert type(self.now) is int
         super().on_timeout(name)
-
-    def _release(self):
-        raise AssertionError("an engine called a helper")
 
 
 class NowParameter(Lease):
@@ -226,10 +223,8 @@ class Holding(Node):
         super().init()
         note("made", self)
 
-    def _release(self):
+    def _release_program(self):
         note("released", self)
-
-    _release.__module__ = "bench"  # only the suite's own classes have the hook
 
 
 class HoldingLease(Holding, Lease):

@@ -1,12 +1,10 @@
 """Give the nodes of a trial their clocks, and release the nodes when the trial is over."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 
 from algorithms.local_clock import LocalClock
 from algorithms.model import Node, Position
 from bench.trial.faults.drift import DriftingClock
-from bench.trial.loader.import_graph import OURS
-from bench.trial.loader.user_modules import package_of
 from bench.trial.scenario import Scenario
 
 
@@ -19,7 +17,8 @@ class NodeRuntime:
     Attributes:
         clock: that of all other nodes, which starts at 0.
         drifting: those of `own_clocks` that drift, by position.
-        release_hook: the nodes' `_release`, or None if they have nothing to release.
+        release_hook: ends the asyncio program of an instance; None for other algorithms. It is
+            called once the trial is over, and in a simulation also for instances that crashed.
     """
 
     def __init__(self, scenario: Scenario, starts: Mapping[Position, int]) -> None:
@@ -33,7 +32,7 @@ class NodeRuntime:
                 self.own_clocks[position] = self.drifting[position] = clock
             else:
                 self.own_clocks[position] = LocalClock(delta_ns, start)
-        self.release_hook = find_release_hook(scenario.node_class)
+        self.release_hook = getattr(scenario.node_class, "_release_program", None)
         self.unreleased: list[Node] = []
 
     def clock_of(self, position: Position) -> LocalClock:
@@ -54,15 +53,3 @@ class NodeRuntime:
         """Release each node that has not been released yet."""
         while self.release_hook and self.unreleased:
             self.release_hook(self.unreleased.pop())
-
-
-def find_release_hook(node_class: type[Node]) -> Callable[[Node], None] | None:
-    """Return the method that overrides `Node._release`, if there is one.
-
-    The hook is not public, so a user's method of that name is a helper, and no engine calls it.
-    """
-    if node_class._release is Node._release:  # the usual case, and each trial asks
-        return None
-    methods = [vars(base).get("_release") for base in node_class.__mro__]
-    hook = next(it for it in methods if package_of(getattr(it, "__module__", "")) in OURS)
-    return None if hook is Node._release else hook

@@ -73,7 +73,7 @@ class ProgramHost(Node):
     def _receive(self, port: Port, msg: Any) -> None:
         self._program.receive(port, msg)
 
-    def _release(self) -> None:
+    def _release_program(self) -> None:
         self._program.end()
         _running.remove(self._program)
         del self._program

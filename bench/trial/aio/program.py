@@ -66,7 +66,7 @@ class Program:
 
     def __init__(self, node: Node, description: Description) -> None:
         self.node = node
-        self.delta_s = node._delta_s
+        self.delta_s = node.view.clock.delta_ns / 1e9
         self.kinds = description.kinds
         self.packages = description.packages
         self.ids = {name_host(rank): it for rank, it in enumerate(sorted((node.id, *node.ports)))}

@@ -70,7 +70,7 @@ def test_it_counts_in_delta_from_the_start(make, kind):
     assert type(simulation) is kind
     winner = simulation.nodes[simulation.scenario.ids.index(5)]
     assert simulation.run().error == ""
-    assert (winner.started, winner._delta_s) == (0, 0.05)
+    assert winner.started == 0
     assert winner.learned == pytest.approx(ODD_DELAY + 10 * 20 / 50)  # two rounds of five hops
 
 

@@ -1,4 +1,4 @@
-"""Every engine calls `Node._release` once for each instance, when its trial is over."""
+"""Every engine calls `_release_program` once for each instance, when its trial is over."""
 
 from collections import Counter
 
