@@ -112,6 +112,16 @@ class SimulationState:
     `fast_class` is the class of the nodes, if it is not the algorithm itself.
     """
 
+    # What each event reads. CPython keeps more than 30 attributes in a dictionary, with which Raft
+    # took 1.03 times as many instructions
+    __slots__ = (
+        *("arrivals", "background_kinds", "constant_hop", "delay", "delta", "depths", "drawn"),
+        *("encode", "epochs", "fault_model", "heap", "heartbeat_kinds", "max_depth", "max_hop"),
+        *("monitor", "next_census", "nodes", "now", "observer", "order", "outage_traffic", "paths"),
+        *("periodic_kinds", "received", "runaway", "runtime", "segment_kinds", "sent_by"),
+        *("source_ranks", "tallies", "target_ranks", "timeouts", "timers", "__dict__"),
+    )
+
     def __init__(self, scenario: Scenario, fast_class: type[Node] | None = None) -> None:
         watch_handlers()
         self.scenario = scenario
