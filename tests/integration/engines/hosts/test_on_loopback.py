@@ -18,6 +18,7 @@ from bench.runs.storage.reader import read_events, read_rows, stored_events
 from bench.trial.critical_path.find_path import find_critical_path
 from bench.trial.execution_record import StopReason
 from tests import ROOT
+from tests.helpers.asyncio_programs import BALLOT
 from tests.helpers.commands import COMMAND, bench
 from tests.helpers.critical_paths import get_explained_seconds
 from tests.helpers.dask_cluster import AS_HOST, Machines, await_workers
@@ -78,6 +79,16 @@ def test_a_deadlock_ends_the_trial(cluster):
     with open_pool(address, DEADLOCKS.algorithm, LAST_BEAT.algorithm) as pool:
         check_deadlock(pool)
         check_last_heartbeat(pool)
+
+
+@pytest.mark.timing(reason="the program's timeouts are real seconds")
+def test_an_asyncio_program_replaces_its_leader(cluster, tmp_path):
+    address, _ = cluster
+    grid = ("-e", "hosts", "-a", BALLOT, "-n", "3", "-f", "leader-crash", "-t", "1")
+    bench("run", "--cluster", address, *grid, "--no-report", "-o", str(tmp_path / "run"))
+    (row,) = rows(tmp_path / "run")
+    assert (row["verdict"], row["faults_fired"], row["notes"]) == ("elected", "1", "")
+    assert int(row["messages"]) >= 3
 
 
 @pytest.mark.timing(reason="a successor must win before the horizon")
