@@ -5,6 +5,7 @@ from pathlib import PurePath, PurePosixPath
 
 from algorithms import ALGORITHMS
 from algorithms.model import Model, Node
+from algorithms.theorem import PulseInSeconds
 from bench.trial.loader.added_files import get_added_stem
 from bench.trial.loader.infer_class_name import split_name
 from bench.trial.resolve import is_program, is_users_code, load_node_classes, select_variant
@@ -133,6 +134,12 @@ def list_one_shot(names: Iterable[str]) -> list[str]:
 def list_with_pulse(names: Iterable[str]) -> list[str]:
     """List the users' algorithms that have heartbeats of their own."""
     return [name for name, model in declared_models(names).items() if model.pulse]
+
+
+def list_in_seconds(names: Iterable[str]) -> list[str]:
+    """List the users' algorithms whose heartbeats and timeouts do not follow δ."""
+    models = declared_models(names).items()
+    return [name for name, model in models if isinstance(model.pulse, PulseInSeconds)]
 
 
 def name_services(names: Iterable[str]) -> dict[str, str]:

@@ -50,7 +50,7 @@ def explain_delta(results: Results, section: Section) -> Iterator[str]:
         values += split_parameters(parameters).values()
     for detector in trials["option_detector"].unique():
         values += read_detector_parameters(detector.partition(":")[2]).values()
-    if any(map(is_duration, values)):
+    if any(map(is_duration, values)) or results.metadata.in_seconds:
         return
     delta, *others = trials["delta_s"].unique()
     flag = "--delta" if others else f"--delta ({format_setting(delta)} ms)"

@@ -12,6 +12,7 @@ import election_bench
 import pytest
 
 from bench.engines.processes.launcher_client import LauncherClient
+from bench.report.table.idle import explain_delta, list_idle_sections
 from bench.trial.faults.catalogue import FAULTS
 from tests import BIN, ROOT
 from tests.conftest import list_examples
@@ -77,6 +78,14 @@ def test_a_restarted_node_of_an_implicit_election_agrees_on_real_processes(tmp_p
     with LauncherClient((algorithm,), fixed_cost_ns=STEP_NS) as launcher:
         real, _ = run_real(launcher, scenario)
     assert (real.verdict, real.leader, real.faults_fired) == ("elected", 1, run_simulated(scenario)[0].faults_fired)
+
+
+@pytest.mark.parametrize(("algorithm", "follows_delta"), [("raft", True), (BALLOT, False)], ids=["raft", "program"])
+def test_a_report_recommends_delta_only_if_the_timeouts_follow_it(tmp_path, algorithm, follows_delta):
+    grid = {"nodes": 3, "faults": "leader-crash,none:for=1s", "trials": 1, "engine": "simulate"}
+    run = election_bench.run(algorithms=algorithm, out=tmp_path / "run", **grid).textbook
+    (idle,) = list_idle_sections(run)
+    assert bool(list(explain_delta(run, idle))) == follows_delta
 
 
 def test_an_unclosed_session_of_aiohttp_leaves_no_warning():

@@ -13,6 +13,7 @@ from bench._support.host.stalls import MACHINE_OVERLOADED
 from bench.engines.processes.control.nodes import ExternalKillError, Nodes, TrialAbortedError
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.trial.limits import LimitError
+from bench.trial.resolve import runs_asyncio
 from bench.trial.scenario import Scenario
 
 MAX_LONG_WAITS = 2  # of one node; a brief stall of the machine causes one in each
@@ -128,6 +129,9 @@ class VirtualOverload:
         """Name the δ that would give the heartbeats a period of at least so many seconds."""
         delta_ms = round_up(1e3 * self.scenario.delta * needed_period / self.period)
         problem = f"nodes cannot keep up with a heartbeat every {1e3 * self.period:g} ms"
+        if runs_asyncio(self.scenario.node_class):
+            period_ms = round_up(1e3 * needed_period)
+            return LimitError(f"{problem}; use fewer nodes, or one every {period_ms:g} ms")
         return LimitError(f"{problem}; use --delta {delta_ms:g}ms, with heartbeats that follow δ")
 
 
