@@ -12,6 +12,7 @@ import election_bench
 import pytest
 
 from bench.engines.processes.launcher_client import LauncherClient
+from bench.engines.simulate.run_trial import Simulate
 from bench.report.table.idle import explain_delta, list_idle_sections
 from bench.trial.faults.catalogue import FAULTS
 from tests import BIN, ROOT
@@ -78,6 +79,16 @@ def test_a_restarted_node_of_an_implicit_election_agrees_on_real_processes(tmp_p
     with LauncherClient((algorithm,), fixed_cost_ns=STEP_NS) as launcher:
         real, _ = run_real(launcher, scenario)
     assert (real.verdict, real.leader, real.faults_fired) == ("elected", 1, run_simulated(scenario)[0].faults_fired)
+
+
+def test_the_fault_has_the_same_phase_on_both_engines_if_the_leader_sends_no_heartbeat(tmp_path):
+    write_fixed(tmp_path, "pass")
+    algorithm = f"{tmp_path / 'probe.py'}:Probe"
+    with LauncherClient((algorithm,), fixed_cost_ns=STEP_NS) as launcher:
+        for scenario in plan(algorithm, faults="crash:f1", nodes=3, trials=3):
+            real, simulated = launcher.run(scenario), Simulate().run(scenario)
+            periods = (real.began - real.clock_starts[0] - simulated.began) / 1e8
+            assert periods == pytest.approx(round(periods), abs=0.01)
 
 
 @pytest.mark.parametrize(("algorithm", "follows_delta"), [("raft", True), (BALLOT, False)], ids=["raft", "program"])

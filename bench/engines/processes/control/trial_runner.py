@@ -177,7 +177,9 @@ class TrialRunner:
         leader = self.agreed_leader()
         if timing is None or leader is None:
             return now
-        since = now - self.memory.column(shm.LAST_BEAT)[leader]
+        # If it has sent none, as when its followers poll it, the periods count from its start
+        words = self.memory.words_of(leader)
+        since = now - (words[shm.LAST_BEAT] or words[shm.SINCE])
         return now + -since % int(timing.period * 1e9)
 
     def begin(self) -> int:
