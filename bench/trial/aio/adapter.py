@@ -77,3 +77,9 @@ class AsyncioNode(Node):
         heartbeats.
         """
         return None
+
+
+def as_tuple(declared: Any) -> tuple[Any, ...]:
+    """Return the members of a declaration; `("vote")` is no tuple, but its meaning is clear."""
+    is_single = isinstance(declared, str | bytes) or not hasattr(declared, "__iter__")
+    return (declared,) if is_single else tuple(declared)

@@ -16,7 +16,7 @@ from algorithms.model import Claims, Message, Model, Node, Parameter, Port
 from algorithms.parameter import declared_properties
 from algorithms.theorem import PulseInSeconds
 from bench.errors import LoadError
-from bench.trial.aio.adapter import AsyncioNode
+from bench.trial.aio.adapter import AsyncioNode, as_tuple
 from bench.trial.aio.files import make_uses, release_files
 from bench.trial.aio.packets import Kinds
 from bench.trial.aio.program import Description, Disk, Program
@@ -117,12 +117,6 @@ def describe_class(adapter: type[AsyncioNode], origin: Origin | None) -> dict[st
         **{name: getattr(adapter, name) for name in parameters},
         **declared_properties(adapter),
     }
-
-
-def as_tuple(declared: Any) -> tuple[Any, ...]:
-    """Return the members of a declaration; `("vote")` is no tuple, but its meaning is clear."""
-    is_single = isinstance(declared, str | bytes) or not hasattr(declared, "__iter__")
-    return (declared,) if is_single else tuple(declared)
 
 
 def collect_kinds(adapter: type[AsyncioNode]) -> Kinds:

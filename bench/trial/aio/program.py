@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from algorithms.effects import MAX_NOTES, NOTE_SEPARATOR, STATUS_TIMER, Note
 from algorithms.model import Id, Message, Node
 from algorithms.parameter import declared_properties
-from bench.trial.aio.adapter import AsyncioNode
+from bench.trial.aio.adapter import AsyncioNode, as_tuple
 from bench.trial.aio.files import Files, Use
 from bench.trial.aio.machine import UPTIME_S, Machine
 from bench.trial.aio.network import EventLoop
@@ -32,6 +32,7 @@ from bench.trial.loader.user_modules import package_of
 SLEEP_TIMER = "time.sleep"
 POLLS_PER_HEARTBEAT = 10  # of the holder of a lease, whose status changes without an event
 MAX_DELAY_S = 1e9  # which stands for a timer that is set to infinity
+Output = Status | Callable[[], None]  # to report, or to call
 
 
 class Disk(Message, frozen=True):
@@ -75,7 +76,7 @@ class Program:
         self.peers = [host for host in self.ids if host != self.host]
         self.files = Files(description.file_uses)
         self.awake_s = 0.0
-        self.outputs = deque[tuple[float, Callable[[], None]]]()
+        self.outputs = deque[tuple[float, Output]]()
         self.packets = list[tuple[Id, Message]]()
         self.status: Status | None = None
         self.has_had_leader = False
@@ -167,7 +168,16 @@ class Program:
         if self.main is not None and seconds > 0:
             self.loop.flush()
             self.collect_outputs()
+            asleep_s = self.awake_s
             self.awake_s = self.loop.seconds = self.loop.seconds + seconds
+            if self.awake_s - self.now_s >= min(as_tuple(self.adapter.timeout_s)):
+                self.leave_office(asleep_s)
+
+    def leave_office(self, asleep_s: float) -> None:
+        """Let a leader not count as one during a sleep, in which it cannot act or step down."""
+        if self.status is not None and self.status.leader == self.node.id:
+            self.status = self.status._replace(leader=None)
+            self.outputs.append((asleep_s, self.status))
 
     def poll(self) -> None:
         """Take another step soon if a lease may end, or a failed task may remain unseen."""
@@ -181,7 +191,7 @@ class Program:
     def collect_outputs(self) -> None:
         """Queue what the program has done: its writes, then its status, then its messages."""
         node = self.node
-        outputs = list[Callable[[], None]]()
+        outputs = list[Output]()
         if self.files.has_written and self.files.directory:
             outputs.append(partial(node.save, Disk(self.files.directory)))
         self.files.has_written = False
@@ -189,16 +199,23 @@ class Program:
         if status is not None and status != self.status:
             self.status = status
             self.has_had_leader |= status.leader is not None
-            outputs.append(partial(report_status, node, status))
+            outputs.append(status)
         outputs += [partial(node.send, port, packet) for port, packet in self.packets]
         self.packets.clear()
         self.outputs += [(self.awake_s, output) for output in outputs]
 
     def release_outputs(self, now_s: float) -> None:
         """Carry out the outputs that do not follow a sleep which lasts beyond `now_s`."""
+        due = list[Output]()
         while self.outputs and self.outputs[0][0] <= now_s:
-            _, output = self.outputs.popleft()
-            output()
+            due.append(self.outputs.popleft()[1])
+        # What it believed before it had read all that came during a sleep does not count
+        statuses = [it for it in due if isinstance(it, Status)]
+        for output in due:
+            if not isinstance(output, Status):
+                output()
+            elif output is statuses[-1]:
+                report_status(self.node, output)
         if self.outputs:
             self.arm(SLEEP_TIMER, self.outputs[0][0])
         else:

@@ -83,6 +83,29 @@ def test_time_sleep_pauses_the_whole_node(tmp_path):
     assert (2, 320, b"after") not in watch(tmp_path, body, "strike:crash,node=0,at=200ms")
 
 
+@pytest.mark.parametrize(("sleep_s", "downtime_s", "changes"), [(0.1, 0, 0), (3, 0.6, 1)], ids=["brief", "long"])
+def test_a_leader_that_sleeps_beyond_its_lease_is_no_second_leader(tmp_path, sleep_s, downtime_s, changes):
+    """Node 1 holds the lease until 0.7 s and sleeps from 0.2 s; node 2 takes over at 0.8 s if it is still asleep."""
+    body = f"""
+    model = replace(AsyncioNode.model, failures="crash", safety="lease")
+    holder = "127.0.100.101"
+
+    async def main(self):
+        if {sleep_s} > 1:
+            change_s = 0.7 if self.id == 1 else 0.8
+            asyncio.get_running_loop().call_later(change_s, setattr, self, "holder", "127.0.100.102")
+        await asyncio.sleep(0.2)
+        if self.id == 1:
+            time.sleep({sleep_s})
+
+    def status(self):
+        return self.holder, 0
+    """
+    row, _ = simulate(write_program(tmp_path, body), "none:for=4s", n=3, seconds=9)
+    assert (row.verdict, row.violations, row.overlap_s, row.leader_changes) == ("elected", 0, 0, changes)
+    assert row.downtime_s == pytest.approx(downtime_s, abs=1e-4)
+
+
 def test_time_passes_while_a_program_polls(tmp_path):
     body = """
     async def main(self):
