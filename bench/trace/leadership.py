@@ -13,12 +13,12 @@ def list_shown_periods(log: Log) -> Iterator[Period]:
     if log.left_out and periods and periods[-1].end - periods[-1].begin == 1:
         periods.pop()  # the log may lack the rest of its last instant
     for period in periods:
-        if period.begin < log.began:
-            yield period._replace(end=min(period.end, log.began))
-        if period.end > log.began:
-            yield period._replace(begin=max(period.begin, log.began))
+        if period.begin < log.watched_from:
+            yield period._replace(end=min(period.end, log.watched_from))
+        if period.end > log.watched_from:
+            yield period._replace(begin=max(period.begin, log.watched_from))
 
 
 def name_overlap(log: Log, period: Period) -> TwoLeaders | None:
     """Return what the leaders of a shown period are called, if the row counts them as several."""
-    return period.two_leaders if period.begin >= log.began else None
+    return period.two_leaders if period.begin >= log.watched_from else None

@@ -49,7 +49,8 @@ def list_leaderships(
         # Real handlers may finish in another order than they began. An overlap still gets a step
         earliest = before.step + 1 if before.name and not name else before.step
         step = min(max(step, earliest), len(steps))
-        has_note = name or ((period.stale or period.lacks_quorum) and period.begin >= log.began)
+        is_watched = period.begin >= log.watched_from
+        has_note = name or ((period.stale or period.lacks_quorum) and is_watched)
         text = _describe(period, ids, steps[:step]) if has_note else ""
         shown.append(Leadership(step, period.leaders, period.stale, name, text))
     return shown

@@ -482,6 +482,15 @@ class Execution(msgspec.Struct, kw_only=True):
     monitor: Monitor
     # Columns of the row that only the engine can fill, such as `wall_s` and `host`
     measured: dict[str, Any] = {}
+
+    def find_watch_start(self, is_settled: bool) -> int:
+        """Return from when (ns) the times without a leader and with several count.
+
+        That includes the wait for a fault if the first election `is_settled`, since the links may
+        fail meanwhile. It never includes a first election that a fault will hit.
+        """
+        return self.counted_from if is_settled else self.began
+
     log_lost: int = 0  # records that did not fit into a log
     history_is_partial: bool = False  # whether the monitor missed events for that reason
     guard: str = ""  # as the column

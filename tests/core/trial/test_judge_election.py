@@ -32,6 +32,15 @@ def test_a_violation_is_judged_by_what_preceded_it(second_leader_ms, setup, is_b
     assert row.early_violations == (second_leader_ms < 10)
 
 
+def test_two_leaders_count_while_a_late_fault_is_awaited():
+    def run(fault):
+        scenario = make_scenario("bully", 5, fault, detector="heartbeat")
+        return make_row(Simulate().run(scenario), scenario, "", 0, 0, "simulate")[0]
+
+    watched, waiting = run("loss:0.4+observe:for=1s"), run("loss:0.4+crash:f1,at=1s")
+    assert waiting.overlap_s >= 0.9 * watched.overlap_s > 0.01
+
+
 @pytest.mark.parametrize(("latency", "is_bug"), [("800us", True), ("1200us", False)])
 @pytest.mark.parametrize("fault", ["none", PAUSE, "partition:leader-alone,for=1s", "leader-crash+loss:0.1"])
 def test_a_wrong_first_election_is_a_bug_under_any_later_fault(fault, latency, is_bug):
