@@ -11,6 +11,7 @@ from bench.engines.extremes import search as extreme_search
 from bench.engines.extremes.id_patterns import list_patterns, list_zigzags
 from bench.engines.extremes.search import ExtremeSearch, count_messages
 from bench.engines.extremes.searched_ids import arrange_ids
+from bench.regress.worst_cases import LOCKSTEP
 from bench.trial.scenario import Scenario
 from tests.helpers.nightly import parametrize
 
@@ -70,4 +71,4 @@ def test_no_arrangement_of_five_nodes_beats_what_is_found():
 def test_initiators_and_link_delays_are_searched():
     assert search("bully", 8, fewest=True, any_initiators=True).messages == 7
     theorem = ALGORITHMS["zookeeper_fle"].claims.all.worst.value(8, 8)
-    assert search("zookeeper_fle", 8).messages < search("zookeeper_fle", 8, latencies=["1ms"]).messages == theorem
+    assert search("zookeeper_fle", 8).messages < search("zookeeper_fle", 8, latencies=[LOCKSTEP]).messages == theorem

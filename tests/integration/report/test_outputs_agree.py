@@ -394,7 +394,9 @@ def check_latex_by_size(results, said):
                 unfinished.add(label)
     assert overview <= typeset
     with_simulated = typeset + count_latex_facts(list_algorithm_tables(results.textbook.simulation))
-    assert patterns <= with_simulated
+    # A paper has one outcome a cell, and this one says that the fault was not tested
+    early = (label for label, fact in with_simulated.elements() if fact == Outcome.FAILED_FIRST_ELECTION.value)
+    assert patterns <= with_simulated + Counter((label, Outcome.NOT_TESTED.value) for label in early)
     assert unfinished <= {label for label, fact in with_simulated if fact in UNFINISHED}
     for label, fact in typeset:
         if fact in UNFINISHED:

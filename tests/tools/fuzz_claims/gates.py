@@ -12,13 +12,14 @@ from unittest.mock import patch
 from xml.etree import ElementTree
 
 from bench.regress import main as regress
-from bench.regress.baseline import Entry, write_baseline
+from bench.regress.baseline import IDENTITY_SUFFIX, Entry, Identity, write_baseline
 from bench.regress.case_result import CaseResult
 from bench.regress.gate import compare_case
 from bench.regress.measurements import ExactMeasurement
 from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.samples import CountSample, Mean
 from bench.regress.stored_cases import read_cases
+from bench.trial.row import SCHEMA
 from tests.helpers.gate_results import compare_sampled_case
 from tests.tools.fuzz_claims.places import stands_for
 
@@ -135,6 +136,7 @@ def hear(gate: Gate, folder: Path) -> Said:
     for case in gate.cases:
         if case.before is not None:
             known[case.name] = make_sample(case.before) if case.is_mean else case.before
+        known[case.algorithm + IDENTITY_SUFFIX] = Identity((), schema=SCHEMA)
     baseline, markdown, junit = (folder / name for name in ("baseline.json", "gate.md", "gate.xml"))
     write_baseline(baseline, known)
     names = ",".join(dict.fromkeys(case.algorithm for case in gate.cases))

@@ -131,5 +131,7 @@ def test_trials_that_wait_share_their_workers(monkeypatch: pytest.MonkeyPatch, t
 
 @pytest.mark.nightly
 def test_a_log_that_overflows_says_so(engine: LauncherClient) -> None:
-    row = run_election(engine, "tests.helpers.nodes:Pours", 2, horizon=20)
+    # Its own limit replaces the guard against a storm
+    scenario = Scenario(algorithm="tests.helpers.nodes:Pours", ids=(1, 2), seed=1, delta=0.05, horizon=20, limit=10**6)
+    row, _ = make_row(engine.run(scenario), scenario, "test", 0, 0, engine.name)
     assert (row.stop, row.log_lost > 0) == ("quiescent", True)

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from bench import api
+from bench.report.data.classification import list_symptoms
 from bench.report.data.load import load_results
 from bench.report.data.measures import LATENCY
 from bench.report.plots.render import list_figures
@@ -101,6 +102,7 @@ def test_a_table_with_short_labels_leaves_room_for_its_title(tmp_path):
 def test_the_short_summary_keeps_a_livelock(small_bench):
     run = load_results(small_bench)
     run.trials.loc[run.trials["fault"].str.startswith("pause"), "livelock"] = True
+    run.trials["symptoms"] = list_symptoms(run.trials)
     assert "Livelock: " in str(summary_table(run, width=100).caption)
 
 
