@@ -46,7 +46,8 @@ class Symptom(Enum):
         """Return the words that follow `had` in a sentence."""
         if self is Symptom.ABORTED:
             return "an aborted election"
-        return f"a {self.value}" if self is Symptom.FAILED_FIRST_ELECTION else self.value
+        is_countable = self in (Symptom.FAILED_FIRST_ELECTION, Symptom.STALE_LEADER)
+        return f"a {self.value}" if is_countable else self.value
 
 
 TWO_LEADERS = (Symptom.STALE_LEADER, Symptom.SPLIT_BRAIN)

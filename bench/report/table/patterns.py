@@ -18,6 +18,7 @@ from bench.report.table.pattern_cells import (
     NOT_RUN,
     SYMPTOMS,
     Cells,
+    Mark,
     PatternCell,
     Property,
     is_fault,
@@ -80,7 +81,7 @@ class Pattern(NamedTuple):
         for name, cell in self.cells[row].items():
             for symptom in self.list_symptoms(row, name):
                 count = self.section.endings[name].symptoms[symptom].early
-                if count and cell.is_failure:
+                if count and cell.mark not in (None, Mark.NO_QUORUM):
                     yield EarlySymptom(name, symptom, count == cell.trials)
 
 

@@ -276,7 +276,7 @@ def _format_culprit(results: Results, broken: pd.DataFrame) -> str:
 
 def _format_broken_cells(results: Results, broken: pd.DataFrame) -> str:
     """List three algorithms and faults of broken trials, and count the others."""
-    is_early = mark_early(broken, Symptom.SPLIT_BRAIN)
+    is_early = mark_early(broken, Symptom.SPLIT_BRAIN)  # also if the fault never came
     cells = broken[["algorithm", "fault"]].assign(is_early=is_early).drop_duplicates()
     places = []
     for name, fault, failed_first in cells.itertuples(index=False, name=None):

@@ -157,6 +157,11 @@ def test_a_fault_is_blamed_for_a_split_brain_that_also_follows_it(tmp_path, late
     assert cell["What went wrong"].startswith("split brain in 2 of 2, 1 before the fault")
 
 
+def test_a_stale_leader_before_the_fault_is_still_named(tmp_path):
+    early = CRASH | FAILED | {"serves_at_end": True, "faults_planned": 1, "faults_fired": 0, "overlap_s": 0.1}
+    assert say(tmp_path, trials("raft", **early))["Uniqueness"] == "Before the fault: Raft had a stale leader."
+
+
 def test_a_fault_that_never_came_is_not_blamed(tmp_path):
     early = CRASH | FAILED | {"stop": "quiescent", "serves_at_end": False, "faults_planned": 1, "faults_fired": 0}
     said = say(tmp_path, trials(**CRASH), trials("bully", 2, **early))
