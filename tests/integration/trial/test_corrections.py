@@ -21,6 +21,8 @@ EXAMPLES = [
     *trials(fault="slow:node=0,factor=1000", detector="heartbeat:period=50ms,timeout=250ms", stop="horizon"),
     *trials(fault="pause:f1/f2,for=1s"),
     *trials(fault="pause:leader,for=1s", violations=1),
+    *trials(algorithm="sublinear", fault="pause:leader,for=1s"),
+    *trials(fault="loss:0.3+crash:f1,at=20s"),
 ]
 PLANTED = Correction("pauses are planted", lambda it: it.spec.pauses)
 
