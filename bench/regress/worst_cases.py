@@ -152,7 +152,7 @@ def check_worst_case(job: WorstCaseJob, initiators: str, n: int) -> WorstMeasure
         wrong=wrong,
         rerun=replay_command(scenario, "simulate") if wrong else None,
         is_stopped=search.is_stopped or has_raised,
-        mostly=count_messages(scenario, search.limit).mostly if search.is_stopped else "",
+        mostly=search.mostly,
     )
 
 

@@ -136,6 +136,7 @@ class ExtremeSearch:
         messages: its count.
         limit: the messages after which an election is stopped.
         is_stopped: whether the worst election has reached that limit, which ends the search.
+        mostly: then, the words that name its most frequent type of message.
     """
 
     def __init__(
@@ -159,6 +160,7 @@ class ExtremeSearch:
         self.messages = 0
         self.limit = max_useful_messages(scenario.n)
         self.is_stopped = False
+        self.mostly = ""
 
     def run(self) -> Election:
         """Search, and return the most extreme election found."""
@@ -210,6 +212,7 @@ class ExtremeSearch:
             self.found = election
             self.messages = count.messages
             self.is_stopped = count.is_stopped and not self.fewest
+            self.mostly = count.mostly
         self.scores[election] = score
         return score
 
