@@ -64,17 +64,17 @@ def test_every_crash_and_recovery_ends_with_one_leader(engine: LauncherClient, a
             assert (row.verdict, row.faults_fired) == ("elected", row.faults_planned), (fault, row)
 
 
-@pytest.mark.timing(reason="all followers must time out within a pause of 250 ms")
+@pytest.mark.timing(reason="all followers must time out within a pause of 625 ms")
 def test_a_paused_leader_leads_nobody_until_it_wakes_up(engine: LauncherClient) -> None:
     """After SIGCONT the old leader gives way or, in Bully, takes over. On bare pipes, that need not overlap at all."""
     for algorithm in ("chang_roberts", "lamport", "bully"):
-        row = trial(engine, scene(algorithm, "pause:leader,for=250ms", detector="heartbeat", delta=0.02))
+        row = trial(engine, scene(algorithm, "pause:leader,for=625ms", detector="heartbeat", delta=0.05))
         assert (row.verdict, row.faults_fired) == ("elected", 1)
-        assert row.overlap_s < 0.25, "less than the pause"
+        assert row.overlap_s < 0.625, "less than the pause"
         assert row.false_suspicions >= 4
         assert row.churn
         assert row.leader != 5 or algorithm == "bully"
-        assert row.leaderless_s > 0.06, "the others have to notice it"
+        assert row.leaderless_s > 0.15, "the others have to notice it"
         assert row.within_model == (algorithm != "bully")
 
 
@@ -98,11 +98,11 @@ def test_a_partition_that_leaves_them_split_is_over_when_nothing_more_happens(en
     assert set(stops) <= {"quiescent", "settled"}
 
 
-@pytest.mark.timing(reason="a node that waits 100 ms for a core is falsely suspected")
+@pytest.mark.timing(reason="a node that waits 250 ms for a core is falsely suspected")
 def test_heartbeats_find_a_dead_leader_and_a_dead_follower(engine: LauncherClient) -> None:
     for fault in ("leader-crash", "crash:rank=3,within=1ms"):
-        row = trial(engine, scene("ring", fault, detector="heartbeat", delta=0.02))
-        times = parse_detector("heartbeat", 0.02)
+        row = trial(engine, scene("ring", fault, detector="heartbeat", delta=0.05))
+        times = parse_detector("heartbeat", 0.05)
         assert times is not None
         assert row.detect_s is not None
         assert row.detect_s > times.timeout / 2
