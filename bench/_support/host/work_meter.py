@@ -101,33 +101,65 @@ class Counters(Protocol):
         """Note a wait of which nothing but those samples is known."""
 
 
-class WorkMeter:
-    """Measures what this thread would take on a core of its own: CPU time, sleep and I/O.
+class CpuMeter:
+    """Measures the CPU time of this thread, which is all of its work if it never blocks.
 
-    Unless it `has_helpers`, it does not look for any, which takes 2.5 of 6.4 µs a restart
-    [measured].
+    With `WorkMeter` in its place, the catalogue's nodes took a tenth more CPU time [measured].
     """
 
-    def __init__(self, shared: Counters, has_helpers: bool = True) -> None:
+    def __init__(self, shared: Counters) -> None:
         self.shared = shared
-        self.has_helpers = has_helpers
-        self.excused_at = 0
         self.tick = read_tick_ns()
-        self.counts_blocking = can_measure_blocking()
-        self.statistics: int | None = None  # open for as long as the process lives
-        with suppress(OSError):
-            self.statistics = os.open(SCHEDULER_STATISTICS.format("self"), os.O_RDONLY)
         self.restart()
 
     def restart(self) -> None:
         """Leave out the time since the last lap."""
-        if self.has_helpers:
-            self.restart_helpers()
-        self.blockings = count_blockings()
         self.sampled = time.clock_gettime_ns(SAMPLED_CPU_CLOCK) if self.tick else 0
+        self.cpu = time.thread_time_ns()
+
+    def excuse(self) -> None:
+        """Count only the CPU time of the current lap, whatever has blocked in it."""
+
+    def lap(self) -> int:
+        """Return the ns since the last lap."""
+        cpu = time.thread_time_ns()
+        worked = cpu - self.cpu
+        self.cpu = cpu
+        if worked >= MIN_FROZEN_NS:
+            self.check_freeze(worked)
+            self.restart()
+        return worked
+
+    def check_freeze(self, worked: int) -> None:
+        """Count a freeze if timer interrupts saw far less than this lap's ns on the CPU.
+
+        When a hypervisor freezes a core, the guest may book that as CPU time of the current thread:
+        up to 99 ms at once, in 7 of 120 trials on a throttled virtual machine [measured]. That is
+        no proof: on a busy core, a thread may do all of its work between the interrupts.
+        """
+        if self.tick:
+            sampled = time.clock_gettime_ns(SAMPLED_CPU_CLOCK) - self.sampled
+            if worked > 2 * (sampled + self.tick):
+                self.shared.count_freeze()
+
+
+class WorkMeter(CpuMeter):
+    """Measures what this thread would take on a core of its own, with sleep, I/O and helpers."""
+
+    def __init__(self, shared: Counters) -> None:
+        self.excused_at = 0
+        self.counts_blocking = can_measure_blocking()
+        self.statistics: int | None = None  # open for as long as the process lives
+        with suppress(OSError):
+            self.statistics = os.open(SCHEDULER_STATISTICS.format("self"), os.O_RDONLY)
+        super().__init__(shared)
+
+    def restart(self) -> None:
+        self.restart_helpers()
+        self.blockings = count_blockings()
         self.waited = self.read_waited()
         self.wall = time.monotonic_ns()
-        self.cpu = time.thread_time_ns()
+        super().restart()
 
     def restart_helpers(self) -> None:
         HELPERS.restart()
@@ -140,11 +172,9 @@ class WorkMeter:
         self.helper_waits = HELPERS.read_helpers() if has_had_helpers else {}
 
     def excuse(self) -> None:
-        """Count only the CPU time of the current lap, whatever has blocked in it."""
         self.excused_at = time.monotonic_ns()
 
     def lap(self) -> int:
-        """Return the ns since the last lap."""
         wall = time.monotonic_ns()
         cpu = time.thread_time_ns()
         worked = cpu - self.cpu
@@ -153,26 +183,13 @@ class WorkMeter:
             self.wall = wall
             self.cpu = cpu
             return worked
-        if self.suspects_freeze(worked):
-            self.shared.count_freeze()
+        self.check_freeze(worked)
         blocked = self.measure_blocked(off_cpu)
-        helped = self.measure_helpers() if self.has_helpers else 0
+        helped = self.measure_helpers()
         if helped:
             blocked = self.discount_helpers(blocked, helped)
         self.restart()
         return worked + helped + blocked
-
-    def suspects_freeze(self, worked: int) -> bool:
-        """Return whether timer interrupts saw far less than this lap's ns on the CPU.
-
-        When a hypervisor freezes a core, the guest may book that as CPU time of the current thread:
-        up to 99 ms at once, in 7 of 120 trials on a throttled virtual machine [measured]. That is
-        no proof: on a busy core, a thread may do all of its work between the interrupts.
-        """
-        if not self.tick:
-            return False
-        sampled = time.clock_gettime_ns(SAMPLED_CPU_CLOCK) - self.sampled
-        return worked > 2 * (sampled + self.tick)
 
     def measure_blocked(self, off_cpu: int) -> int:
         """Return how many of this lap's ns off the CPU were no wait for a core."""
@@ -214,7 +231,7 @@ class WorkMeter:
         return int(total)
 
 
-class FixedCostMeter(WorkMeter):
+class FixedCostMeter(CpuMeter):
     """Gives every lap the same length, so that a test can repeat a trial exactly."""
 
     def __init__(self, shared: Counters, cost_ns: int) -> None:

@@ -41,6 +41,7 @@ CSV_LAYOUTS = "a row and a column for each site, or with one round trip in ms pe
 
 @lru_cache(maxsize=1024)  # each trial parses the same few texts, here and in `is_model`
 @lru_cache(maxsize=4096)
+@lru_cache  # each node parses the same few in every trial
 def seconds(text: str) -> float:
     """Parse a duration such as `5ms`, `1.5s`, `200us` or `1m30s` into seconds.
 

@@ -19,7 +19,7 @@ from algorithms.model import Position
 from bench._support.host.sleep_sampler import SAMPLE_EVERY_NS, SleepSampler
 from bench._support.host.stalls import describe_stall
 from bench._support.host.stopwatch import Stopwatch
-from bench._support.host.work_meter import FixedCostMeter, WorkMeter, can_measure_blocking
+from bench._support.host.work_meter import CpuMeter, FixedCostMeter, WorkMeter, can_measure_blocking
 from bench.engines.processes.control.local_nodes import LocalNodes
 from bench.engines.processes.control.nodes import ACK_TIMEOUT, SuspendedError, TrialAbortedError
 from bench.engines.processes.control.overload import VirtualOverload
@@ -57,7 +57,8 @@ class VirtualNodes(LocalNodes):
 
     def __init__(self, request: Open, parent: Connection) -> None:
         self.fixed_cost_ns = request.fixed_cost_ns
-        self.has_users_code = bool(request.origins)  # the catalogue starts no thread or child
+        # The catalogue never blocks, and starts no thread or child
+        self.has_users_code = bool(request.origins)
         # One node at a time also fixes the order of the frames in an inbox
         self.max_running = MAX_RUNNING if self.fixed_cost_ns is None else 1
         self.turns = Turns(request.n)
@@ -97,11 +98,11 @@ class VirtualNodes(LocalNodes):
         with clock.setting_up():
             return Worker(position, inbox, self.outboxes, self.memory, self.claim[0], io, clock)
 
-    def make_meter(self, position: Position) -> WorkMeter:
+    def make_meter(self, position: Position) -> CpuMeter:
         shared = MeterWords(self.memory.words_of(position))
         if self.fixed_cost_ns is not None:
             return FixedCostMeter(shared, self.fixed_cost_ns)
-        return WorkMeter(shared, has_helpers=self.has_users_code)
+        return WorkMeter(shared) if self.has_users_code else CpuMeter(shared)
 
     def on_continue(self, worker: Worker) -> None:
         self.meter.excuse()  # Ctrl-Z may have stopped the node within a handler

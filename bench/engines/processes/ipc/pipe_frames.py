@@ -21,6 +21,7 @@ READ_BYTES = 1 << 16  # read at once: what most pipes hold
 # length, flags, kind, generation, source, excluded positions, sequence, depth, number of the key,
 # port, time sent (ns)
 HEADER = struct.Struct("<HBBIHHIIIqq")
+LENGTH_AND_FLAGS = struct.Struct("<HB")  # with which a header begins
 FLAGS_OFFSET = 2  # where in a header the flags are
 DUE = struct.Struct("<q")  # ns
 
@@ -110,9 +111,8 @@ def split_frame(frame: bytes) -> list[bytes]:
 
 def delay_frame(frame: bytes, due: int) -> bytes:
     """Return a frame that its receiver holds until the time `due` (ns)."""
-    length, flags, *values = HEADER.unpack_from(frame)
-    header = HEADER.pack(length + DUE.size, flags | IS_DELAYED, *values)
-    return header + frame[HEADER.size :] + DUE.pack(due)
+    start = LENGTH_AND_FLAGS.pack(len(frame) + DUE.size, frame[FLAGS_OFFSET] | IS_DELAYED)
+    return start + frame[LENGTH_AND_FLAGS.size :] + DUE.pack(due)
 
 
 def read_due(frame: bytes) -> int:

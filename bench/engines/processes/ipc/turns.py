@@ -4,6 +4,7 @@ A signal begins a turn, and one pipe takes the reports of all nodes. So a cluste
 descriptors, whatever its size.
 """
 
+import _signal  # type: ignore[import-not-found]
 import mmap
 import os
 import select
@@ -13,7 +14,8 @@ from typing import NamedTuple
 
 from algorithms.model import Position
 
-YOUR_TURN = signal.SIGUSR2
+YOUR_TURN = int(signal.SIGUSR2)
+TURN_SIGNALS = (YOUR_TURN,)
 WINDOW = struct.Struct("<qq")  # its start and its end (ns)
 REPORT = struct.Struct("<qqq?")
 
@@ -36,7 +38,7 @@ class Turns:
 
     def __init__(self, n: int) -> None:
         # The nodes inherit this, so that a turn waits for one that is still starting
-        signal.pthread_sigmask(signal.SIG_BLOCK, [YOUR_TURN])
+        signal.pthread_sigmask(signal.SIG_BLOCK, TURN_SIGNALS)
         self.window = mmap.mmap(-1, WINDOW.size)
         self.has_turn = mmap.mmap(-1, n)
         self.reader, self.writer = os.pipe()
@@ -72,12 +74,14 @@ class Turns:
 
     def take(self, position: Position) -> tuple[int, int]:
         """Wait for a turn, and return the start and the end of its window (ns)."""
-        signal.sigwait([YOUR_TURN])
+        # `signal.sigwait` makes an enum of its result, which was 4% of a node's time [measured]
+        _signal.sigwait(TURN_SIGNALS)
         # On macOS, `sigwait` also returns when a paused process resumes (XNU's kern_sig.c)
         while not self.has_turn[position]:
-            signal.sigwait([YOUR_TURN])
+            _signal.sigwait(TURN_SIGNALS)
         self.has_turn[position] = False
         return WINDOW.unpack_from(self.window)
 
-    def report(self, report: Report) -> None:
-        os.write(self.writer, REPORT.pack(*report))
+    def report(self, position: Position, time: int, due: int, is_blocked: bool) -> None:
+        """Send the fields of a `Report`."""
+        os.write(self.writer, REPORT.pack(position, time, due, is_blocked))

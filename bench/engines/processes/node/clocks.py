@@ -13,10 +13,10 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Protocol
 
 from algorithms.model import Position
-from bench._support.host.work_meter import WorkMeter
+from bench._support.host.work_meter import CpuMeter
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.ipc.pipe_frames import read_frames
-from bench.engines.processes.ipc.turns import Report, Turns
+from bench.engines.processes.ipc.turns import Turns
 from bench.engines.processes.node.transport import Transport
 from bench.trial.execution_record import FOREVER
 
@@ -102,7 +102,7 @@ class VirtualClock:
         unread: frames that have left the inbox, so that it has room for more.
     """
 
-    def __init__(self, position: Position, inbox: int, turns: Turns, meter: WorkMeter) -> None:
+    def __init__(self, position: Position, inbox: int, turns: Turns, meter: CpuMeter) -> None:
         self.position = position
         self.inbox = inbox
         self.turns = turns
@@ -159,7 +159,7 @@ class VirtualClock:
 
     def end_turn(self, due: int, is_blocked: bool = False) -> None:
         """Report to the launcher, and return in the next turn."""
-        self.turns.report(Report(self.position, self.time, due, is_blocked))
+        self.turns.report(self.position, self.time, due, is_blocked)
         self.begin_turn()
 
     # -- pipes -------------------------------------------------------------------------------------

@@ -5,24 +5,16 @@ So the delay belongs to the network: a message arrives, whatever becomes of its 
 
 from heapq import heappop, heappush
 from itertools import count
-from typing import NamedTuple
 
-from bench.engines.processes.ipc import pipe_frames
-
-
-class HeldMessage(NamedTuple):
-    """A frame that has been read, but is not due yet."""
-
-    due: int  # ns
-    order: int  # of arrival, which keeps the fragments of a message together
-    frame: bytes
+from bench.engines.processes.ipc.pipe_frames import FLAGS_OFFSET, FROM_DETECTOR
 
 
 class DelayQueue:
     """The delayed frames of one node.
 
     Attributes:
-        held: a heap of them.
+        held: a heap of them, each after when it is due (ns) and its order of arrival. That order
+            keeps the fragments of a message together.
         election_frames: how many of them are election traffic.
     """
 
@@ -31,24 +23,19 @@ class DelayQueue:
         self.clear()
 
     def clear(self) -> None:
-        self.held: list[HeldMessage] = []
+        self.held: list[tuple[int, int, bytes]] = []
         self.election_frames = 0
 
-    def hold(self, frame: bytes) -> None:
-        """Keep a frame with the flag `IS_DELAYED`."""
-        heappush(self.held, HeldMessage(pipe_frames.read_due(frame), next(self.order), frame))
-        self.election_frames += is_election_message([frame])
+    def hold(self, frame: bytes, due: int) -> None:
+        """Keep a frame with the flag `IS_DELAYED` until it is `due` (ns)."""
+        heappush(self.held, (due, next(self.order), frame))
+        self.election_frames += not frame[FLAGS_OFFSET] & FROM_DETECTOR
 
     def take_due(self, now: int) -> bytes:
         """Remove and return the frames that are due at `now` (ns), in order."""
         frames = []
-        while self.held and self.held[0].due <= now:
-            frame = heappop(self.held).frame
-            self.election_frames -= is_election_message([frame])
+        while self.held and self.held[0][0] <= now:
+            _, _, frame = heappop(self.held)
+            self.election_frames -= not frame[FLAGS_OFFSET] & FROM_DETECTOR
             frames.append(frame)
         return b"".join(frames)
-
-
-def is_election_message(frames: list[bytes]) -> bool:
-    """Return whether a message is election traffic rather than detector traffic."""
-    return not frames[0][pipe_frames.FLAGS_OFFSET] & pipe_frames.FROM_DETECTOR

@@ -243,12 +243,12 @@ class EventLoop(Journal, ABC):
 
     def next_deadline(self) -> int:
         """Return when (ns) the next timer, message or heartbeat is due; `FOREVER` if none is."""
-        due = [FOREVER, *self.timers.values()]
-        if self.delayed.held:
-            due.append(self.delayed.held[0].due)
-        if self.detector is not None:
-            due.append(self.detector.due)
-        return min(due)
+        due = self.delayed.held[0][0] if self.delayed.held else FOREVER
+        if self.timers:
+            due = min(due, *self.timers.values())
+        if self.detector is not None and self.detector.due < due:
+            due = self.detector.due
+        return due
 
     def fire(self, now: int) -> None:
         """Fire the earliest timer, if it is due."""
@@ -371,11 +371,12 @@ class EventLoop(Journal, ABC):
             due = 0
             # Before the generation is checked: a node that recovers gets its own only later
             if flags & IS_DELAYED:
-                if not is_due:
-                    self.delayed.hold(data[offset - length : offset])
-                    self.publish_pending()
-                    continue
                 (due,) = unpack_due(data, offset - DUE_SIZE)
+                if not is_due:
+                    self.delayed.hold(data[offset - length : offset], due)
+                    if words[shm.PENDING] != shm.WORKING:
+                        self.publish_pending()
+                    continue
                 body = body[:-DUE_SIZE]
             if generation != self.generation:
                 continue

@@ -103,11 +103,9 @@ class Transport:
 
     def put(self, peer: Position, frames: list[bytes], now: int) -> None:
         """Write the frames of one message, which was sent at `now` (ns)."""
-        if self.may_delay:
-            due = self.draw_due(peer, now)
-            frames = [pipe_frames.delay_frame(frame, due) for frame in frames]
+        due = self.draw_due(peer, now) if self.may_delay else None
         for frame in frames:
-            self.transmit(peer, frame)
+            self.transmit(peer, frame if due is None else pipe_frames.delay_frame(frame, due))
 
     def draw_due(self, peer: Position, now: int) -> int:
         """Draw when (ns) a message arrives: in FIFO order, unless it is reordered."""

@@ -1,5 +1,6 @@
 """On the virtual clock, a node's own work takes time, and nothing else does."""
 
+import _signal
 import os
 import signal
 from unittest.mock import Mock
@@ -60,14 +61,14 @@ def test_a_signal_alone_gives_a_node_no_turn(monkeypatch):
     turns = Turns(2)
 
     def wake_up(_signals):
-        if signal.sigwait.call_count == 3:
+        if _signal.sigwait.call_count == 3:
             turns.give(1, pid=0)
 
-    monkeypatch.setattr(signal, "sigwait", Mock(side_effect=wake_up))
+    monkeypatch.setattr(_signal, "sigwait", Mock(side_effect=wake_up))
     turns.give(0, pid=0)
     turns.take(1)
     turns.close()
-    assert signal.sigwait.call_count == 3
+    assert _signal.sigwait.call_count == 3
 
 
 def test_idle_time_is_skipped(fixed):

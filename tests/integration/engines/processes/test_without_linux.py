@@ -83,7 +83,8 @@ def test_every_fault_of_the_default_profile_is_injected(tmp_path: Path) -> None:
 
 def test_the_kernel_tells_neither_a_sleep_nor_the_wait_for_a_core() -> None:
     script = (
-        "from bench._support.host.work_meter import *; print(can_measure_blocking(), WorkMeter(None, False).statistics)"
+        "from unittest.mock import Mock; from bench._support.host.work_meter import *;"
+        " print(can_measure_blocking(), WorkMeter(Mock()).statistics)"
     )
     assert run("-c", script) == "False None\n"
 
