@@ -153,10 +153,6 @@ class LauncherClient(Testbed):
         self.opened = opened
         return opened
 
-    def discard(self) -> None:
-        """Make the next trial run on new node processes."""
-        self.n = 0
-
     # -- trials: the worker interface of `run_concurrently` -----------------------------------
 
     def fits(self, scenario: Scenario) -> bool:

@@ -4,24 +4,38 @@ Nodes are forked, so their RSS is mostly the interpreter that they share. The US
 that only one node holds, which is what one more node costs.
 """
 
+from collections.abc import Iterator, Sequence
 from statistics import median_low
 
+from bench.engines.processes.ipc.launcher_protocol import Observation
 from bench.engines.processes.launcher_client import LauncherClient
+from bench.engines.processes.launcher_group import open_clusters
 from bench.trial.scenario import Scenario
 
 MAX_SAMPLED_NODES = 16  # the kernel walks the page tables of each
 
 
-def measure_uss_kb(pool: LauncherClient, scenario: Scenario) -> int | None:
-    """Run a fault-free election on new processes, and return the median USS of a node in kB.
+def measure_uss_kb(
+    workers: Sequence[LauncherClient], scenarios: Sequence[Scenario]
+) -> Iterator[int | None]:
+    """Run fault-free elections on new processes, and yield the median USS (kB) of a node in each.
 
-    A reused process would still hold the pages that earlier algorithms touched. The result is None
-    if the election fails or the system hides the memory maps.
+    A reused process would still hold the pages that earlier algorithms touched. Several workers
+    need elections of one size.
     """
+    for first in range(0, len(scenarios), len(workers)):
+        at_once = dict(zip(workers, scenarios[first:], strict=False))
+        open_clusters(list(at_once), scenarios[first])
+        for worker, scenario in at_once.items():
+            worker.begin(scenario)
+        for worker in at_once:
+            yield read_uss_kb(worker, worker.finish())
+
+
+def read_uss_kb(pool: LauncherClient, observation: Observation) -> int | None:
+    """Return the median USS, or None if the election failed or the system hides the memory maps."""
     import psutil
 
-    pool.discard()
-    observation = pool.observe(scenario)
     assert pool.opened is not None
     pids = [
         pid for pid, node in zip(pool.opened.pids, observation.nodes, strict=True) if node.alive

@@ -16,11 +16,16 @@ from bench._support.host.platforms import IS_LINUX
 from bench.engines.algorithm_engine import AlgorithmEngine
 from bench.engines.base.interface import Finished, Job, Planned
 from bench.engines.processes.collect.build_execution import read_observation
-from bench.engines.processes.launcher_client import MAX_FULL_MESH, LauncherClient
+from bench.engines.processes.launcher_client import (
+    MAX_FULL_MESH,
+    LauncherClient,
+    needs_ring_cluster,
+)
 from bench.engines.processes.launcher_pool import LauncherPool
 from bench.engines.processes.measure_hop_bound import measure_delta, measure_hop
 from bench.engines.processes.node_memory import measure_uss_kb
 from bench.engines.processes.testbed import Testbed, without_faults
+from bench.engines.processes.virtual_pool import VirtualPool
 from bench.engines.simulate.trial_cost_estimate import estimate_cost
 from bench.trial.faults.spec import read_fault
 from bench.trial.network.latency import seconds
@@ -48,6 +53,8 @@ WAITING_TRIALS_PER_CORE = 5
 # on two cores, a hop exceeded δ in 5 with ten at once, and in none with four
 BURST_MESSAGES_PER_CORE = 512
 HOP_RING_NODES = 64  # nodes of the ring on which a hop is measured
+
+MemoryKey = tuple[str, str, int]
 
 
 def mostly_waits(scenario: Scenario) -> bool:
@@ -115,6 +122,14 @@ def samples_memory(planned: Planned) -> bool:
     return planned.rep == 1 and scenario.is_undisturbed and scenario.n <= MAX_FULL_MESH
 
 
+def memory_key(scenario: Scenario) -> MemoryKey:
+    return scenario.algorithm, str(scenario.parameters), scenario.n
+
+
+def cluster_key(planned: Planned) -> tuple[int, bool]:
+    return planned.scenario.n, needs_ring_cluster(planned.scenario)
+
+
 def cell_key(planned: Planned) -> tuple[object, ...]:
     """Return the key of a trial's cell, whose trials are compared with one another."""
     scenario = planned.scenario
@@ -137,7 +152,7 @@ class TrialScheduler:
     engine: AlgorithmEngine
     pool: LauncherClient  # runs them one at a time
     sizes: Sequence[int]  # those for which δ has to be calibrated
-    uss_kb: dict[tuple[str, str, int], int | None] = field(default_factory=dict)
+    uss_kb: dict[MemoryKey, int | None] = field(default_factory=dict)
 
     def measure(self) -> Mapping[str, Any]:
         """Return δ for each size, the typical hop time, and the nodes' scheduling policy."""
@@ -149,35 +164,39 @@ class TrialScheduler:
     def run(self, job: Job, planned: Sequence[Planned]) -> Iterator[Finished]:
         """Run trials; concurrent trials finish out of order."""
         trials = list(planned)
-        memory = {it.trial: self.measure_memory(it.scenario) for it in trials if samples_memory(it)}
+        sampled = {it.trial: memory_key(it.scenario) for it in trials if samples_memory(it)}
         virtual = [it for it in trials if it.scenario.virtual_clock]
         wall = [it for it in trials if not it.scenario.virtual_clock]
+        self.measure_memory([self.pool], wall)
         for row, kinds, log in chain(self.run_virtual(job, virtual), self.run_in_phases(job, wall)):
-            if isinstance(row, Trial):
-                row.uss_kb = memory.get(row.trial)
+            if isinstance(row, Trial) and row.trial in sampled:
+                row.uss_kb = self.uss_kb[sampled[row.trial]]
             yield row, kinds, log
 
-    def measure_memory(self, scenario: Scenario) -> int | None:
-        """Return the USS of a node in kB, measured once for each algorithm and size."""
-        key = (scenario.algorithm, str(scenario.parameters), scenario.n)
-        if key not in self.uss_kb:
-            self.uss_kb[key] = measure_uss_kb(self.pool, without_faults(scenario))
-        return self.uss_kb[key]
+    def measure_memory(self, workers: Sequence[LauncherClient], trials: Sequence[Planned]) -> None:
+        """Add to `uss_kb` what the rows of these trials need: once for each algorithm and size."""
+        missing: dict[MemoryKey, Scenario] = {}
+        for planned in filter(samples_memory, trials):
+            if (key := memory_key(planned.scenario)) not in self.uss_kb:
+                missing.setdefault(key, without_faults(planned.scenario))
+        sizes = measure_uss_kb(workers, list(missing.values()))
+        self.uss_kb.update(zip(missing, sizes, strict=True))
 
     def run_virtual(self, job: Job, trials: Sequence[Planned]) -> Iterator[Finished]:
         """Run virtual trials, the largest first, on all cores and within the memory."""
-        if not trials:
-            return
-        # A first election after a crash would need a warm-up, which the others have in their set-up
-        planned = sorted(trials, key=lambda it: (-it.scenario.n, it.scenario.plan.settled))
-        scenarios = [one.scenario for one in planned]
         # One cluster can use several cores. With a third on two cores, 286 trials took 9% longer
-        most = count_cores()
-        fitting = {n: count_fitting_clusters(n, most) for n in {it.n for it in scenarios}}
-        with LauncherPool(self.pool.algorithms, lambda it: fitting[it.n]) as workers:
-            for index, seen in workers.run(scenarios, least=most, idle_percent=0):
-                one = planned[index]
-                yield self.engine.finish(job, one, *read_observation(seen, one.scenario))
+        sizes = {it.scenario.n for it in trials}
+        fitting = {n: count_fitting_clusters(n, count_cores()) for n in sizes}
+        # A first election after a crash would need a warm-up, which the others have in their set-up
+        ordered = sorted(trials, key=lambda it: (-it.scenario.n, it.scenario.plan.settled))
+        with VirtualPool(self.pool.algorithms) as pool:
+            for (n, _), group in groupby(ordered, cluster_key):
+                planned = list(group)
+                workers = pool.get_workers(min(fitting[n], len(planned)))
+                self.measure_memory(workers, planned)
+                for index, seen in pool.run(workers, [it.scenario for it in planned]):
+                    one = planned[index]
+                    yield self.engine.finish(job, one, *read_observation(seen, one.scenario))
 
     def run_in_phases(self, job: Job, trials: Sequence[Planned]) -> Iterator[Finished]:
         """Run half of the trials that need the machine alone, all that wait, and the other half.

@@ -18,7 +18,7 @@ from bench.engines.hosts.clock_offsets import Offset, bound_error
 from bench.engines.processes.collect.build_execution import make_execution
 from bench.engines.processes.ipc.launcher_protocol import NodeState, Observation
 from bench.engines.processes.ipc.log_records import ELECT, SEND, Record, split_note
-from bench.engines.processes.node_memory import measure_uss_kb
+from bench.engines.processes.node_memory import read_uss_kb
 from bench.engines.simulate.message_delays import count_message_delays
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.options.settings import choose_settings
@@ -357,15 +357,13 @@ def a_machine_is_busy() -> tuple[Columns, Columns]:
 def nodes_hold_memory_of_their_own() -> tuple[Columns, Columns]:
     kilobytes = {11: 300, 12: 9000, 13: 200, 14: 700}  # by pid
     nodes = [node_state(alive=pid != 12) for pid in kilobytes]
-    pool = SimpleNamespace(
-        discard=lambda: None, observe=lambda _: SimpleNamespace(nodes=nodes), opened=SimpleNamespace(pids=[*kilobytes])
-    )
+    pool = SimpleNamespace(opened=SimpleNamespace(pids=[*kilobytes]))
 
     def process(pid: int) -> SimpleNamespace:
         return SimpleNamespace(memory_full_info=lambda: SimpleNamespace(uss=1024 * kilobytes[pid]))
 
     with patch("psutil.Process", process):
-        return {"uss_kb": measure_uss_kb(pool, make_scenario())}, {"uss_kb": 300}
+        return {"uss_kb": read_uss_kb(pool, SimpleNamespace(nodes=nodes))}, {"uss_kb": 300}
 
 
 @written

@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from bench.cli import cli
-from bench.engines.processes import launcher_pool
+from bench.engines.processes import launcher_group, launcher_pool
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.execution_record import COMPLETE
 from bench.trial.scenario import Scenario
@@ -93,5 +93,5 @@ def test_no_trial_runs_beside_one_that_tolerates_none(history: History) -> None:
 
 def test_each_external_program_is_started_by_a_warm_up() -> None:
     program = replace(TRIAL, algorithm="./elect")
-    warm_ups = launcher_pool.list_warm_ups([TRIAL, program, program])
+    warm_ups = launcher_group.list_warm_ups([TRIAL, program, program])
     assert [it.algorithm for it in warm_ups] == ["chang_roberts", program.algorithm]
