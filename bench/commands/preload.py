@@ -30,7 +30,7 @@ _running: set["Preloader"] = set()
 
 
 def may_preload(settings: Settings) -> bool:
-    """Return whether no result of a run depends on what else the machine does.
+    """Return whether no row of a run depends on what else the machine does.
 
     A calibration, the wall clock and real systems do.
     """
@@ -38,8 +38,7 @@ def may_preload(settings: Settings) -> bool:
     if not SHARED_RNGS.keys().isdisjoint(settings.names):
         return False
     for grid in settings.grids:
-        is_virtual = grid.clock == Clock.VIRTUAL and not grid.check_clock
-        if not is_virtual and not get_engine(grid.engine).repeatable:
+        if grid.clock != Clock.VIRTUAL and not get_engine(grid.engine).repeatable:
             return False
     return True
 

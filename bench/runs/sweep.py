@@ -37,13 +37,14 @@ class EngineBatch(NamedTuple):
     in_rounds: bool  # whether they are shuffled, because their times depend on this machine
 
 
-def sweep(  # noqa: PLR0913 (the last three are optional)
+def sweep(  # noqa: PLR0913 (the last four are optional)
     run: Run,
     settings: Settings,
     begin: Callable[[Schedule], None],
     cluster: "Cluster | None" = None,
     budget: TimeBudget | None = None,
     plan: Callable[[list[Schedule]], None] = lambda _: None,
+    end: Callable[[], None] = lambda: None,
 ) -> Iterator[tuple[Planned, Row]]:
     """Run the missing trials of a run, and yield each with its row once it is stored.
 
@@ -54,6 +55,7 @@ def sweep(  # noqa: PLR0913 (the last three are optional)
         cluster: runs the trials on its machines instead of this one.
         budget: how long to continue; without one, until no trial is missing.
         plan: called once with the missing trials of each engine, before any runs.
+        end: called after the last trial, to stop any work that would disturb the clock's check.
     """
     run.manifest.finished = False
     run.manifest.trials = None
@@ -92,6 +94,7 @@ def sweep(  # noqa: PLR0913 (the last three are optional)
                 begin(missing)
                 yield from run_batch(run, batch, missing)
         store_chosen_trials(run, batches)
+        end()
         if cluster is None and budget is None:
             store_clock_check(run, batches)
     run.finish()

@@ -159,14 +159,16 @@ class LauncherClient(Testbed):
         """Accept any trial as the next one."""
         return True
 
-    def begin(self, scenario: Scenario, warm_up: Scenario | None = None) -> None:
+    def begin(
+        self, scenario: Scenario, warm_up: Scenario | None = None, renewed: tuple[int, ...] = ()
+    ) -> None:
         """Begin a trial, on a new cluster if the one that is open does not suit it."""
         check_message_types(scenario.algorithm)
         is_virtual = bool(scenario.virtual_clock)
         lacks_pipes = self.ring and not stays_on_ring(scenario)
         if (self.n, self.is_virtual) != (scenario.n, is_virtual) or lacks_pipes:
             self.open(scenario.n, needs_ring_cluster(scenario), is_virtual=is_virtual)
-        self.request = Observe(scenario, warm_up)
+        self.request = Observe(scenario, warm_up, renewed)
         self.send(self.request)
 
     def finish(self) -> Observation:

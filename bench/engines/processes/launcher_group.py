@@ -38,23 +38,17 @@ def warm_up(workers: Sequence[LauncherClient], scenarios: Sequence[Scenario]) ->
     """Return once each worker has a warm cluster for `scenarios`."""
     n = scenarios[0].n
     ring = needs_ring_cluster(scenarios[0])
+    is_virtual = bool(scenarios[0].virtual_clock)
     unready = [worker for worker in workers if (worker.n, worker.ring) != (n, ring)]
-    open_clusters(unready, scenarios[0])
+    for worker in unready:
+        worker.prepare(n, ring, is_virtual)
+    for worker in unready:
+        worker.open(n, ring, is_virtual=is_virtual)
     for scenario in list_warm_ups(scenarios):
         for worker in workers:
             worker.begin(scenario)
         for worker in workers:
             worker.finish()
-
-
-def open_clusters(workers: Sequence[LauncherClient], scenario: Scenario) -> None:
-    """Give the workers new clusters for trials like this one, all at the same time."""
-    ring = needs_ring_cluster(scenario)
-    is_virtual = bool(scenario.virtual_clock)
-    for worker in workers:
-        worker.prepare(scenario.n, ring, is_virtual)
-    for worker in workers:
-        worker.open(scenario.n, ring, is_virtual=is_virtual)
 
 
 class LauncherGroup(ExitStack):

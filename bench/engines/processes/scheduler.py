@@ -41,6 +41,7 @@ MIN_IDLE_PERCENT = 75
 # pipes took 22 s less, and no median failover time moved by more than 13 of 235 ms
 MIN_IDLE_PERCENT_LONG_TIMEOUT = 25
 LONG_TIMEOUT_S = 0.2
+MIN_CONCURRENT_NODES = 40  # of such trials. They begin at once, since their heartbeats cost little
 # An election mostly waits for its links if they are this slow, and it is this long and this quiet
 MIN_LINK_DELAY_S = 0.01
 MIN_WAITING_S = 0.1
@@ -116,7 +117,7 @@ def estimate_concurrency(scenario: Scenario) -> float:
 def samples_memory(planned: Planned) -> bool:
     """Return whether a trial's row gets the memory of a node.
 
-    That costs a new cluster and one more election, so a run of a single trial goes without.
+    That costs new processes and one more election, so a run of a single trial goes without.
     """
     scenario = planned.scenario
     return planned.rep == 1 and scenario.is_undisturbed and scenario.n <= MAX_FULL_MESH
@@ -192,9 +193,10 @@ class TrialScheduler:
         with VirtualPool(self.pool.algorithms) as pool:
             for (n, _), group in groupby(ordered, cluster_key):
                 planned = list(group)
-                workers = pool.get_workers(min(fitting[n], len(planned)))
+                scenarios = [one.scenario for one in planned]
+                workers = pool.prepare(min(fitting[n], len(planned)), scenarios)
                 self.measure_memory(workers, planned)
-                for index, seen in pool.run(workers, [it.scenario for it in planned]):
+                for index, seen in pool.run(workers, scenarios):
                     one = planned[index]
                     yield self.engine.finish(job, one, *read_observation(seen, one.scenario))
 
@@ -232,9 +234,11 @@ class TrialScheduler:
                     phase, key=lambda it: (-it.scenario.n, limit_concurrency(it.scenario))
                 )
                 scenarios = [one.scenario for one in planned]
-                is_tolerant = all(timeout_of(it) >= LONG_TIMEOUT_S for it in scenarios)
-                idle = MIN_IDLE_PERCENT_LONG_TIMEOUT if is_tolerant else MIN_IDLE_PERCENT
-                for index, seen in workers.run(scenarios, MIN_CONCURRENT_TRIALS, idle):
+                least, idle = MIN_CONCURRENT_TRIALS, MIN_IDLE_PERCENT
+                if all(timeout_of(it) >= LONG_TIMEOUT_S for it in scenarios):
+                    least = max(least, MIN_CONCURRENT_NODES // scenarios[0].n)
+                    idle = MIN_IDLE_PERCENT_LONG_TIMEOUT
+                for index, seen in workers.run(scenarios, least, idle):
                     one = planned[index]
                     yield self.engine.finish(job, one, *read_observation(seen, one.scenario))
 

@@ -15,17 +15,18 @@ from bench.trial.scenario import Scenario
 class VirtualPool(LauncherGroup):
     """Keeps each worker busy."""
 
-    def get_workers(self, count: int) -> list[LauncherClient]:
-        workers = super().get_workers(count)
+    def prepare(self, count: int, scenarios: Sequence[Scenario]) -> list[LauncherClient]:
+        """Return `count` workers, once each has a warm cluster for `scenarios`."""
+        workers = self.get_workers(count)
         if not workers[0].origins:  # a user's handler may have helpers, or count its cores
             give_each_a_core(workers)
+        warm_up(workers, scenarios)
         return workers
 
     def run(
         self, workers: Sequence[LauncherClient], scenarios: Sequence[Scenario]
     ) -> Iterator[tuple[int, Observation]]:
         """Run trials of one kind of cluster, and yield (index, observation) as each finishes."""
-        warm_up(workers, scenarios)
         waiting = deque(enumerate(scenarios))
         ended: list[tuple[int, Observation]] = []
         while waiting or self.running:

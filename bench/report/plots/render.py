@@ -2,7 +2,7 @@
 
 import os
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -12,6 +12,7 @@ from matplotlib.figure import Figure
 from bench._support.atomic_write import make_folder, replace_file
 from bench._support.host.fork import is_fork_safe
 from bench._support.host.forked_call import call_in_fork
+from bench._support.host.info import count_cores
 from bench.plotting.figure_style_and_save import format_svg, save_figure
 from bench.report.data.results import Results
 from bench.report.plots.drawing.layout import ReportFigure
@@ -24,6 +25,7 @@ from bench.report.plots.placement import RenderedFigure, split_figure
 Figures = list[tuple[FigureSpec, Results]]  # each with the subset that it draws
 Job = Callable[[], list[RenderedFigure]]
 MAX_FORKED_TRIALS = 200_000  # with more, a second process would nearly double the memory
+MAX_FORKS = 4  # with more, the page's tables would take longer than its figures
 
 
 def list_figures(results: Results) -> Figures:
@@ -87,7 +89,7 @@ def _save_formats(folder: Path, stem: str, figure: Figure, every: bool) -> str:
 def draw_in_background(
     results: Results, every: bool
 ) -> Iterator[Callable[[], list[RenderedFigure]]]:
-    """Start drawing on another core, and yield a function that joins in and returns the figures."""
+    """Start drawing on other cores, and yield a function that joins in and returns the figures."""
     jobs = _list_jobs(results, every)
     done = dict[int, list[RenderedFigure]]()
 
@@ -103,17 +105,18 @@ def draw_in_background(
     os.write(writer, bytes(range(len(jobs))))
     os.close(writer)
     take_jobs = partial(_take_jobs, jobs, queue)
-    try:
-        with call_in_fork(take_jobs) as wait_for_child:
+    count = min(count_cores() - 1, len(jobs) - 1, MAX_FORKS)
+    with ExitStack() as stack:
+        stack.callback(os.close, queue)
+        forks = [stack.enter_context(call_in_fork(take_jobs)) for _ in range(count)]
 
-            def wait() -> list[RenderedFigure]:
-                done.update(take_jobs())
-                done.update(wait_for_child())
-                return finish()
+        def wait() -> list[RenderedFigure]:
+            done.update(take_jobs())
+            for wait_for_fork in forks:
+                done.update(wait_for_fork())
+            return finish()
 
-            yield wait
-    finally:
-        os.close(queue)
+        yield wait
 
 
 def _take_jobs(jobs: list[Job], queue: int) -> dict[int, list[RenderedFigure]]:

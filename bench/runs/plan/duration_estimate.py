@@ -23,8 +23,8 @@ from bench.trial.faults.cut_shapes import EVERY
 from bench.trial.faults.spec import read_fault
 
 # Seconds for the simulations behind an estimate, and the fraction of a long run that they may take
-ESTIMATE_BUDGET = 1.0
-ESTIMATE_FRACTION = 0.02
+ESTIMATE_BUDGET = 0.5
+ESTIMATE_FRACTION = 0.01
 MAX_EXPONENT = 2  # of n, in the time of a trial that is extrapolated
 # To record, pass and store a trial's events takes as long as so many simulations of it [measured]
 LOG_COST = 5

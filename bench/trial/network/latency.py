@@ -143,6 +143,7 @@ _measurements: dict[str, Measurement] = {}
 
 
 @lru_cache(maxsize=4096)
+@lru_cache
 def is_model(text: str) -> bool:
     """Return whether a latency is written as a model, and not as the name of a measurement."""
     pattern = rf"0?|\s*({NUMBER_AND_UNIT})+|(uniform|exp|lognormal):.*"

@@ -356,14 +356,13 @@ def a_machine_is_busy() -> tuple[Columns, Columns]:
 @written
 def nodes_hold_memory_of_their_own() -> tuple[Columns, Columns]:
     kilobytes = {11: 300, 12: 9000, 13: 200, 14: 700}  # by pid
-    nodes = [node_state(alive=pid != 12) for pid in kilobytes]
-    pool = SimpleNamespace(opened=SimpleNamespace(pids=[*kilobytes]))
+    nodes = [SimpleNamespace(pid=0 if pid == 12 else pid) for pid in kilobytes]  # that one is dead
 
     def process(pid: int) -> SimpleNamespace:
         return SimpleNamespace(memory_full_info=lambda: SimpleNamespace(uss=1024 * kilobytes[pid]))
 
     with patch("psutil.Process", process):
-        return {"uss_kb": read_uss_kb(pool, SimpleNamespace(nodes=nodes))}, {"uss_kb": 300}
+        return {"uss_kb": read_uss_kb(SimpleNamespace(nodes=nodes))}, {"uss_kb": 300}
 
 
 @written

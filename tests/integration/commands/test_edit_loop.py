@@ -4,10 +4,13 @@ import json
 import shutil
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
+from bench.cli import cli
+from bench.commands import preload
 from bench.commands.preload import may_preload
 from bench.report.compare.compare import compare_runs
 from bench.runs.options.settings import choose_settings
@@ -283,7 +286,6 @@ def test_a_reader_that_has_left_does_not_cost_the_report(tmp_path, monkeypatch, 
         ({}, "", True),
         ({"clock": "wall"}, "", False),
         ({}, "pipes", False),  # it calibrates
-        ({"check_clock": True}, "", False),
         ({"algorithms": "etcd"}, "", False),
         ({"algorithms": "bully,etcd"}, "", False),
     ],
@@ -293,6 +295,17 @@ def test_nothing_is_imported_beside_trials_that_feel_the_load(options, profile, 
         need_system("etcd")
     settings = choose_settings({"algorithms": "bully", "nodes": "3", "faults": "leader-crash"} | options, profile)
     assert may_preload(settings) is expected
+
+
+def test_no_import_runs_beside_the_check_of_the_clock(monkeypatch, tmp_path):
+    importing = []
+    monkeypatch.setattr("bench.runs.sweep.check_clock", lambda *_: importing.append(bool(preload._running)) or [])
+    monkeypatch.setattr("bench.commands.run.RunOutcome.show", lambda *_: None)
+    profile = tmp_path / "checked.toml"
+    profile.write_text('check_clock = true\nalgorithms = ["bully"]\nnodes = [5]\nfaults = "none"\ntrials = 1\n')
+    with suppress(SystemExit):
+        cli.main(["run", "--profile", str(profile), "-o", str(tmp_path / "run")], standalone_mode=False)
+    assert importing == [False]
 
 
 FORKS = """

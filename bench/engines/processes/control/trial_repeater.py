@@ -41,6 +41,8 @@ class TrialRepeater:
     def observe(self, request: Observe) -> Observation:
         """Return the observation of a trial on warm processes. A freeze repeats it once."""
         self.nodes.retire_grown()
+        for position in self.nodes.pids.keys() & request.renewed:
+            self.nodes.kill(position)
         if request.warm_up is not None and self.needs(request.warm_up):
             stop = self.run(request.warm_up).stop
             if stop not in COMPLETE and stop != StopReason.KILLED:

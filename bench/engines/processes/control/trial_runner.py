@@ -134,6 +134,7 @@ class TrialRunner:
             before=self.before[position],
             after=tuple(self.memory.words_of(position)),
             log=self.memory.read_log(position),
+            pid=self.pids.get(position, 0),
         )
 
     # -- what the fault injector reads ------------------------------------------------------

@@ -36,6 +36,7 @@ class Observe(msgspec.Struct, tag=True):
 
     scenario: Scenario
     warm_up: Scenario | None = None
+    renewed: tuple[int, ...] = ()  # positions that get new processes first
 
 
 class ObserveLive(msgspec.Struct, tag=True):
@@ -100,6 +101,7 @@ class NodeState(msgspec.Struct):
     before: tuple[int, ...]  # its counters (words) when the measured interval began
     after: tuple[int, ...]  # and at the end
     log: memoryview  # its events; in the launcher a view of the memory, valid until the next trial
+    pid: int = 0  # of its process, while that lives
 
 
 class Observation(msgspec.Struct, tag=True):

@@ -24,11 +24,9 @@ def test_the_memory_of_a_node_is_its_own_and_not_that_of_an_earlier_algorithm() 
     need_linux()
     names = (f"{__name__}:{Hoards.__name__}", "chang_roberts")
     with LauncherClient(names) as pool:
-        scenarios = [Scenario(algorithm=it, ids=(1, 2, 3), seed=1, delta=1, horizon=60) for it in names]
-        (large,) = measure_uss_kb([pool], scenarios[:1])
-        used = set(pool.opened.pids)
-        (small,) = measure_uss_kb([pool], scenarios[1:])
-        assert used.isdisjoint(pool.opened.pids)
+        # Most of these nodes keep their processes, and so their hoard
+        scenarios = [Scenario(algorithm=it, ids=tuple(range(1, 21)), seed=1, delta=1, horizon=60) for it in names]
+        large, small = measure_uss_kb([pool], scenarios)
     assert 0 < small < HOARDED_KB
     assert large - small == pytest.approx(HOARDED_KB, rel=0.25)
 
