@@ -110,3 +110,11 @@ def test_work_that_no_timer_interrupt_saw_counts_and_is_a_suspected_freeze(measu
     assert not words[shm.FREEZES]
     assert measure(wall=100, cpu=78) == 78
     assert words[shm.FREEZES] == 1
+
+
+def test_the_catalogue_pays_only_its_cpu_time_and_also_notes_a_freeze(meter, words):
+    lean = work_meter.CpuMeter(MeterWords(words))
+    meter.counters |= {"wall": 90, "cpu": 31, "sampled": 29, "blockings": 2}
+    assert (lean.lap(), words[shm.FREEZES]) == (30 * MS, 0)
+    meter.counters["cpu"] += 20
+    assert (lean.lap(), words[shm.FREEZES]) == (20 * MS, 1)

@@ -33,11 +33,13 @@ A row "until" stops the clock at a line of the output.
 The large input has ten times the trials, nodes or other work of the small one.
 
 The sweep is that of the README: `lcr.py`, Bully and Ring among 3 to 32 simulated nodes.
+The asyncio code is `ballot.py` among five nodes, which `run` measures beside Raft.
 Before each "edited" run, a comment is added to `lcr.py`.
 Most of `tune` is its observation without faults, which does not grow with the crashes.
 `try` spends its time waiting for the lock of `worker.py` to expire, and needs Redis."""
 SWEEP = "--profile default -e simulate -a lcr.py,bully,ring -n 3,5,8,16,32 -f none"
 PROCESSES = "--profile default -a lcr.py -n 5 -f none"
+ASYNCIO = "-a measure_ballot.py,raft -n 5 -f leader-crash"
 TRY = "--through REDIS_URL=redis --leads 'became leader' --stops 'lost leadership' -f crash"
 KEYWORDS = "profile='default', engine='simulate', algorithms='lcr.py,bully,ring', nodes='3,5,8,16,32', faults='none'"
 TRY_KEYWORDS = "through='REDIS_URL=redis', leads='became leader', stops='lost leadership', faults='crash'"
@@ -88,8 +90,15 @@ CASES = (
     sweep("run --no-report", f"{RUN} --no-report"),
     Case("run on real processes, until the table", command(f"run {PROCESSES} -t {{}}"), 5, "trials", until=SUMMARY),
     Case("run on real processes", command(f"run {PROCESSES} -t {{}}"), 5, "trials"),
+    Case("asyncio code, simulated", command(f"run {ASYNCIO} -e simulate -t {{}}"), 30, "trials", 2),
+    Case("asyncio code on real processes", command(f"run {ASYNCIO} -t {{}}"), 10, "trials", 2),
+    Case(
+        "asyncio code, verify", command("verify -a measure_ballot.py --recoveries 0 --timelines {}"), 100, "timelines"
+    ),
+    Case("asyncio code, regress", command("regress -a measure_ballot.py --baseline ballot.json"), 0, ""),
     sweep("report", command("report before-{}")),
     sweep("report --export", command("report before-{} --export plot.png")),
+    sweep("report of ratios", command("report before-{} --reference bully --measure ratios --export ratios.pdf")),
     sweep("compare", command("compare before-{0} after-{0}")),
     sweep("replay of a trial", command("replay before-{} 0 -a lcr.py:LCR")),
     sweep("trace of a point", command("trace before-{} -a ring -n 32")),
@@ -125,7 +134,7 @@ class Suite:
     def __init__(self, python: Path, folder: Path) -> None:
         self.python = python
         self.folder = folder
-        for program in ("lcr.py", "worker.py"):
+        for program in ("lcr.py", "worker.py", "ballot.py", "measure_ballot.py"):
             shutil.copy(ROOT / "bench/docs/programs" / program, folder)
         (folder / "test_election.py").write_text(PYTEST)
         for size in (9, 90):
@@ -136,6 +145,8 @@ class Suite:
         """Leave only the old runs that a case asks for, each with other conditions than its own."""
         results = self.folder / "results"
         shutil.rmtree(results, ignore_errors=True)
+        if "ballot.json" in case.command:
+            self.measure(case._replace(command=f"{case.command} --update"), 0)
         manifest = (self.folder / "before-9/manifest.json").read_text()
         for number in range(case.old_runs):
             (results / str(number)).mkdir(parents=True)
