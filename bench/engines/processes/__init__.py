@@ -1,9 +1,9 @@
 """The process engine: one OS process for each node, connected by pipes.
 
 A trial passes through `engine.py` (its scenario), `scheduler.py` (when it runs, and beside which
-others), `launcher_pool.py` (on which worker) and `launcher_client.py`, all in the command's
-process. `control/` runs in the launcher, `node/` in each node, `ipc/` connects them, and `collect/`
-makes an execution of what they recorded.
+others), `virtual_pool.py` or `launcher_pool.py` (on which worker) and `launcher_client.py`, all in
+the command's process. `control/` runs in the launcher, `node/` in each node, `ipc/` connects them,
+and `collect/` makes an execution of what they recorded.
 """
 
 from typing import TYPE_CHECKING
