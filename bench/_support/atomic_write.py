@@ -5,14 +5,17 @@ untrusted run could point anywhere.
 """
 
 import os
+import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
 
 from bench.errors import BadInputError, HarnessError
 
 NOFOLLOW = getattr(os, "O_NOFOLLOW", 0)  # Windows has no such flag
+LOCK_TIMEOUT_S = 10  # a lock is held only while a file is read and written once
+LOCK_POLL_S = 0.02
 
 
 class WriteError(HarnessError, OSError):
@@ -41,11 +44,40 @@ def make_folder(path: Path) -> Path:
     return path
 
 
-def replace_file(path: Path, data: bytes, keep: bool = False) -> Path | None:
+@contextmanager
+def locking(path: Path) -> Iterator[None]:
+    """Keep other commands from replacing a file meanwhile.
+
+    The lock is a file beside it, as in git, because every system can create one exclusively.
+    """
+    lock = path.with_name(f"{path.name}.lock")
+    deadline = time.monotonic() + LOCK_TIMEOUT_S
+    while True:
+        try:
+            lock.touch(exist_ok=False)
+            break
+        # Windows denies access to a file that is just being deleted
+        except (FileExistsError, PermissionError) as error:
+            if time.monotonic() > deadline:
+                hint = f"if no other command writes to it, remove {str(lock)!r}"
+                problem = f"cannot lock {str(path)!r}: {error.strerror}"
+                raise BadInputError(f"{problem}; {hint}") from None
+            time.sleep(LOCK_POLL_S)
+        except OSError as error:
+            raise WriteError(error.errno, error.strerror, str(path)) from None
+    try:
+        yield
+    finally:
+        lock.unlink(missing_ok=True)
+
+
+def replace_file(
+    path: Path, data: bytes, keep: bool = False, mode: int | None = None
+) -> Path | None:
     """Replace a file atomically: it has either its old content or the new one.
 
     A symbolic link at `path` is replaced, never followed. With `keep`, the old content is saved as
-    a numbered backup, whose path is returned.
+    a numbered backup, whose path is returned. Both files get the permissions `mode`, if given.
     """
     backup = next_backup_path(path) if keep else None
     temporary = path.with_name(f".{path.name}.new")
@@ -53,20 +85,24 @@ def replace_file(path: Path, data: bytes, keep: bool = False) -> Path | None:
         # A killed command may have left one behind
         temporary.unlink(missing_ok=True)
         try:
-            write_and_sync(temporary, data)
+            write_and_sync(temporary, data, mode)
             if backup:
-                write_and_sync(backup, path.read_bytes())
+                write_and_sync(backup, path.read_bytes(), mode)
             temporary.replace(path)
         finally:
             temporary.unlink(missing_ok=True)
     return backup
 
 
-def write_and_sync(path: Path, data: bytes) -> None:
+def write_and_sync(path: Path, data: bytes, mode: int | None = None) -> None:
     """Create a file and fsync it. If that fails, remove it, lest a part pass for the whole."""
     file = path.open("xb")
     try:
         with file:
+            if mode is not None:
+                # Some file systems, such as FAT, have no permissions
+                with suppress(OSError):
+                    path.chmod(mode)
             file.write(data)
             file.flush()
             # Otherwise a power cut could leave neither the old file nor the new one

@@ -7,14 +7,15 @@ reviewer of a change, which the gate does not compare.
 import json
 import os
 import re
+import stat
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Annotated
 
 import msgspec
 
-from bench._support.atomic_write import replace_file
+from bench._support.atomic_write import locking, replace_file
 from bench._support.shell_commands import format_command
 from bench._support.text_files import check_nesting, explain_json, explain_unreadable, read_text
 from bench.errors import BadInputError
@@ -188,6 +189,13 @@ def read_baseline(path: Path) -> Baseline:
     return Baseline({normalize_case_name(case): entry for case, entry in entries.items()})
 
 
+def read_stored(path: Path) -> Baseline:
+    """Read the baseline, or return an empty one if the file does not exist."""
+    if not path.exists():
+        return Baseline()
+    return read_baseline(path)
+
+
 def decode_entry(case: str, data: msgspec.Raw | str) -> Entry:
     """Decode an entry by the schema that its key implies, or raise `EntryError`."""
     label = algorithm_label(case)
@@ -312,6 +320,39 @@ def entry_size(entry: Entry) -> float:
 # -- writing -------------------------------------------------------------------------------------
 
 
+def write_update(
+    path: Path, read: Baseline, entries: Mapping[str, Entry], labels: Collection[str]
+) -> None:
+    """Write the entries that an update of some `labels` has made of the baseline that it `read`.
+
+    The gate takes minutes, in which another update or git may change the file. Their changes to
+    other algorithms are kept. A change to the same algorithm was never compared, and is refused.
+    """
+    path.parent.mkdir(exist_ok=True)
+    with locking(path.resolve()):
+        current = read_stored(path)
+        again = "nothing was written; run the command again"
+        if current.conflicted and current != read:
+            raise BadInputError(
+                f"--update: {str(path)!r} got merge conflicts meanwhile, so {again}"
+            )
+        ours = {*labels, *list_changed(read.entries, entries)}
+        theirs = list_changed(read.entries, current.entries)
+        if both := ours & theirs & list_changed(current.entries, entries):
+            whose = f"the entries of {', '.join(sorted(both))} in {str(path)!r}"
+            raise BadInputError(f"--update: {whose} have changed meanwhile, so {again}")
+        kept = {key: it for key, it in current.entries.items() if algorithm_label(key) not in ours}
+        own = {key: it for key, it in entries.items() if algorithm_label(key) in ours}
+        write_baseline(path, kept | own)
+
+
+def list_changed(before: Mapping[str, Entry], now: Mapping[str, Entry]) -> set[str]:
+    """Return the labels of the algorithms whose entries would be written differently."""
+    encode = msgspec.json.encode
+    changed = (key for key in {*before, *now} if encode(before.get(key)) != encode(now.get(key)))
+    return set(map(algorithm_label, changed))
+
+
 def write_baseline(path: Path, entries: Mapping[str, Entry]) -> None:
     """Write a baseline file with one line per entry: the table first, and then the cases.
 
@@ -324,11 +365,11 @@ def write_baseline(path: Path, entries: Mapping[str, Entry]) -> None:
     blocks = [*(tables[label] for label in sorted(tables)), cases]
     # Git merges changes to two algorithms only if an unchanged line is between them
     text = "{\n" + ",\n\n".join(format_block(keys, entries) for keys in blocks) + "\n}\n"
-    path.parent.mkdir(exist_ok=True)
     # Follow a symbolic link instead of replacing it
     place = path.resolve()
-    former = read_baseline(place).entries if place.exists() else {}
-    replace_file(place, text.encode(), keep=bool(list_dropped(former, entries)))
+    drops_cases = bool(list_dropped(read_stored(place).entries, entries))
+    mode = stat.S_IMODE(place.stat().st_mode) if place.exists() else None
+    replace_file(place, text.encode(), keep=drops_cases, mode=mode)
 
 
 def format_block(keys: Sequence[str], entries: Mapping[str, Entry]) -> str:

@@ -17,7 +17,7 @@ from bench.regress.baseline import (
     algorithm_label,
     identity_of,
     list_dropped,
-    write_baseline,
+    write_update,
 )
 from bench.regress.baseline_identity import Matched, identify
 from bench.regress.case_result import CaseResult
@@ -35,12 +35,12 @@ from bench.trial.scenario import find_algorithm
 
 
 def update_baseline(
-    path: Path, matched: Matched, renewal: Renewal, because: str | None
+    path: Path, read: Baseline, matched: Matched, renewal: Renewal, because: str | None
 ) -> Conclusion:
     """Write the measured counts to the baseline, and return the conclusion.
 
     Nothing is written while a case fails. `because` accepts those that may be accepted, and is
-    stored with them.
+    stored with them. `read` is the baseline as it was before the gate ran, with its old names.
     """
     stored, labels = matched.baseline, matched.labels
     results, counts = renewal
@@ -58,7 +58,7 @@ def update_baseline(
         if because and any(needs_reason(it, counts.get(it.name)) for it in own):
             entries[label + REASON_SUFFIX] = format_accepted(because, own)
     is_new = not path.exists()
-    write_baseline(path, entries)
+    write_update(path, read, entries, labels.values())
     notes = [
         f"gated with failed elections: {it}" for it in list_failed_cases(labels, counts, results)
     ]

@@ -20,7 +20,7 @@ from bench.regress.baseline import (
     BASELINE,
     Baseline,
     algorithm_label,
-    read_baseline,
+    read_stored,
 )
 from bench.regress.baseline_identity import Matched, match_algorithms
 from bench.regress.baseline_update import can_update, update_baseline
@@ -100,8 +100,7 @@ def run_and_judge(  # noqa: PLR0913
     matched.baseline.check_no_conflict(path, matched.labels, update)
 
     renewal = judge_algorithms(options, matched)
-    is_renamed = matched.baseline.entries != stored.entries
-    conclusion = finish_gate(options, matched, renewal, is_renamed)
+    conclusion = finish_gate(options, stored, matched, renewal)
     # Before any output, because its reader may be gone
     for write, file in files:
         write(file, conclusion)
@@ -168,13 +167,6 @@ def check_baseline_path(path: Path, is_given: bool, update: bool) -> None:
         raise BadInputError(f"--baseline: there is no file {str(path)!r}; --update writes one")
 
 
-def read_stored(path: Path) -> Baseline:
-    """Read the baseline, or return an empty one if the file does not exist."""
-    if not path.exists():
-        return Baseline()
-    return read_baseline(path)
-
-
 def in_ci() -> bool:
     """Return whether this runs in CI, where nobody reads warnings."""
     return os.environ.get("CI", "").lower() not in ("", "0", "false")
@@ -199,12 +191,13 @@ def judge_algorithms(options: Options, matched: Matched) -> Renewal:
 
 
 def finish_gate(
-    options: Options, matched: Matched, renewal: Renewal, is_renamed: bool
+    options: Options, stored: Baseline, matched: Matched, renewal: Renewal
 ) -> Conclusion:
     """Rewrite the baseline or compare the results with it, and return the conclusion."""
     if options.update:
-        conclusion = update_baseline(options.path, matched, renewal, options.because)
+        conclusion = update_baseline(options.path, stored, matched, renewal, options.because)
     else:
+        is_renamed = matched.baseline.entries != stored.entries
         conclusion = conclude_comparison(options.path, matched, renewal.results, is_renamed)
     warnings = [
         *warn_of_notes(renewal.results),
