@@ -16,6 +16,7 @@ from bench.regress.idle_trials import IDLE_CASE, IDLE_PERIODS, count_heartbeats,
 from bench.regress.measurements import ExactMeasurement, HeartbeatMeasurement, IdleMeasurement
 from bench.regress.sampled.samples import Measure
 from bench.regress.stored_cases import StoredCases
+from bench.trial.traffic_rule import mark_replacements
 
 OTHER_SEEDS = 20
 MAX_CALM_SEEDS = 5  # of those; at any rate of elections, chance then fails at most 1 edit in 250
@@ -70,10 +71,12 @@ def describe_idle_move(measured: IdleMeasurement) -> Move:
     # Heartbeats may pause during an election, so a quicker one would seem to add some
     slack = before.heartbeats * edges
     counts = [it.heartbeats for it in measured.others]
-    if not before.elections and _has_moved(before.heartbeats, now.heartbeats, counts, slack):
+    rise = now.heartbeats - before.heartbeats
+    (is_replacement,) = mark_replacements([rise], [before.messages - now.messages])
+    is_compared = not (before.elections or is_replacement)
+    if is_compared and _has_moved(before.heartbeats, now.heartbeats, counts, slack):
         sent = f"{before.heartbeats:,} -> {now.heartbeats:,} heartbeats"
-        is_rise = now.heartbeats > before.heartbeats
-        moves.append(Move([sent], is_rise, Measure.HEARTBEATS))
+        moves.append(Move([sent], rise > 0, Measure.HEARTBEATS))
 
     if not moves:
         return Move()

@@ -105,6 +105,10 @@ def compare_samples(
         failed = [it for it in changes[Measure.FAILED] if it.rise > 0 and case.is_within_model]
         return Comparison(case, before, now, {}, {Measure.FAILED: failed})
     pairs = list_pairs(case, before, now)
+    for measure in pairs:
+        # A mean cannot tell in which trials heartbeats have replaced messages, so the pairs decide
+        if pairs[measure].replacing:
+            changes[measure] = [it for it in changes[measure] if it.rise < 0]
     compared = Comparison(case, before, now, pairs, changes)
     for measure, direction in product(pairs, Direction):
         if has_moved([pairs[measure]], direction):

@@ -4,12 +4,15 @@
   payload. A cluster without a leader may send no heartbeats, so a sum would reward a slow failover.
 - Within each, one message type may replace another (`moves_total`).
 - Heartbeats are judged as a rate, beyond what the time with a leader explains (`allow_rate`).
+- More heartbeats are not worse in a trial whose other messages fell as much (`mark_replacements`).
+  The reverse does not hold: fewer heartbeats never excuse more messages.
 - Less traffic is no improvement if more elections fail, or they take longer (`find_setback`).
 
 Each command has its own test of whether a change is more than chance.
 """
 
 import math
+from collections.abc import Sequence
 from typing import NamedTuple
 
 MIN_EFFECT_ON_TOTAL = 0.5  # the fraction of a doubtful change that the total must show
@@ -50,6 +53,17 @@ class Allowance(NamedTuple):
 def moves_total(part: float, total: float, at_least: float = 0.0) -> bool:
     """Return whether the total shows over the fraction `at_least` of a change in some types."""
     return part != 0 and total / part > at_least
+
+
+def mark_replacements(rises: Sequence[float], savings: Sequence[float]) -> list[bool]:
+    """Mark the trials of a case whose added heartbeats have only replaced other messages.
+
+    Each trial has a rise of its heartbeats and a saving of its messages, in number or in bytes.
+    Other random numbers alone save messages in half of the trials, so the total must show it, too.
+    """
+    saved = sum(saving for saving in savings if saving > 0)
+    is_real = moves_total(saved, sum(savings), MIN_EFFECT_ON_TOTAL)
+    return [is_real and 0 < rise <= saving for rise, saving in zip(rises, savings, strict=True)]
 
 
 def find_setback(before: Quality, now: Quality) -> str | None:

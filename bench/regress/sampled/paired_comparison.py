@@ -40,6 +40,7 @@ class Pairs(NamedTuple):
     measure: Measure
     trials: list[Pair]
     allowed: Allowance = Allowance()
+    replacing: frozenset[int] = frozenset()  # the seeds whose added heartbeats replace messages
 
     @property
     def change(self) -> MeanChange:
@@ -58,7 +59,8 @@ class Pairs(NamedTuple):
             return [Pair(it.seed, it.now, self.allowed.low * it.before) for it in self.trials]
         if math.isinf(self.allowed.high):
             return []
-        return [Pair(it.seed, self.allowed.high * it.before, it.now) for it in self.trials]
+        trials = [Pair(it.seed, self.allowed.high * it.before, it.now) for it in self.trials]
+        return [it._replace(now=it.before) if it.seed in self.replacing else it for it in trials]
 
 
 class Tally(NamedTuple):

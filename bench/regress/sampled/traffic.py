@@ -3,6 +3,7 @@
 import math
 from collections import defaultdict
 from collections.abc import Collection, Sequence
+from itertools import compress
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -11,7 +12,13 @@ from bench.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.sampled.cases import SAMPLED_DELTA, SampledCase, list_periodic_kinds
 from bench.regress.sampled.grid import add_window
 from bench.regress.sampled.mean_comparison import MeanChange, compare_means, select_decisive
-from bench.regress.sampled.paired_comparison import Z_THRESHOLD, Pairs, can_pair, pair_trials
+from bench.regress.sampled.paired_comparison import (
+    Z_THRESHOLD,
+    Direction,
+    Pairs,
+    can_pair,
+    pair_trials,
+)
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import HEARTBEAT_MEASURES, CountSample, Mean, Measure, sum_means
 from bench.trial.scenario import find_algorithm
@@ -21,10 +28,13 @@ from bench.trial.traffic_rule import (
     MeanTime,
     Quality,
     allow_rate,
+    mark_replacements,
     measure_shift,
 )
 
 Changes = defaultdict[Measure, list[MeanChange]]  # that are decisive
+# What each measure of the heartbeats may replace
+REPLACED = {Measure.HEARTBEATS: Measure.MESSAGES, Measure.HEARTBEAT_PAYLOAD: Measure.PAYLOAD}
 
 
 class Traffic(NamedTuple):
@@ -96,8 +106,19 @@ def list_pairs(case: SampledCase, before: CountSample, now: CountSample) -> dict
     # Pairs show even the part of a period by which a time differs, so no difference is noise here
     allowed = _allow_heartbeats(case, _drop_spreads(before), _drop_spreads(now))
     for measure in pairs.keys() & HEARTBEAT_MEASURES:
-        pairs[measure] = pairs[measure]._replace(allowed=allowed)
+        heartbeats = pairs[measure]._replace(allowed=allowed)
+        replacing = _find_replacing(heartbeats, pairs[REPLACED[measure]])
+        pairs[measure] = heartbeats._replace(replacing=replacing)
     return pairs
+
+
+def _find_replacing(heartbeats: Pairs, others: Pairs) -> frozenset[int]:
+    """Return the seeds of the trials whose added heartbeats have only replaced other messages."""
+    trials = heartbeats.orient(Direction.RISE)
+    saved = {it.seed: it.before - it.now for it in others.trials}
+    rises = [it.now - it.before for it in trials]
+    marks = mark_replacements(rises, [saved[it.seed] for it in trials])
+    return frozenset(it.seed for it in compress(trials, marks))
 
 
 def have_heartbeats_fallen(case: SampledCase, before: CountSample, now: CountSample) -> bool:

@@ -18,6 +18,7 @@ from bench.report.compare.comparison import (
     ComparedValue,
     Difference,
 )
+from bench.report.compare.evidence import key_trials
 from bench.report.compare.exact_counts import find_lacking_kinds
 from bench.report.compare.renames import Renames
 from bench.report.data.grouping import CellKey, Values, mark_faults, mark_virtual
@@ -33,11 +34,14 @@ from bench.trial.traffic_rule import (
     Quality,
     allow_rate,
     find_setback,
+    mark_replacements,
     measure_shift,
 )
 
 COUNTED = "counted_s"  # a column: for how long a trial's heartbeats were counted
 IDLE_RATE = "usual_idle_messages_s"  # a column: that of the same cluster without a fault
+# The column that each rate of heartbeats may replace
+REPLACED = {HEARTBEATS.column: MESSAGES.column, HEARTBEAT_BYTES.column: PAYLOAD.column}
 
 # -- the columns ---------------------------------------------------------------------------------
 
@@ -126,7 +130,29 @@ def allow_heartbeats(column: str, old: Sample, new: Sample) -> Allowance:
     period = float(np.median(old.read("heartbeat_s").astype(float)))
     has_fault = read_fault(read_fault(str(old.read("fault_spec")[0])).undelayed).names != ("none",)
     shift = _find_shift(old, new)
-    return allow_rate(_read_exposure(old), _read_exposure(new), period, has_fault, shift)
+    low, high = allow_rate(_read_exposure(old), _read_exposure(new), period, has_fault, shift)
+    return Allowance(low, high + _measure_replacement(column, old, new))
+
+
+def _measure_replacement(column: str, old: Sample, new: Sample) -> float:
+    """Return by which fraction a rate has risen because heartbeats have replaced other messages."""
+    before, now = (_read_counts(column, sample) for sample in (old, new))
+    change = (now - before).dropna()  # of the trials with the same seed
+    rises = change["heartbeats"].round()
+    replacing = rises[mark_replacements(rises.tolist(), (-change["others"]).tolist())]
+    if replacing.empty:
+        return 0.0
+    total = before.loc[change.index, "heartbeats"].sum()
+    return float(replacing.sum() / total) if total else math.inf
+
+
+def _read_counts(column: str, sample: Sample) -> pd.DataFrame:
+    """Return the heartbeats and the other messages of each trial by its seed, or their bytes."""
+    counts = {
+        "heartbeats": sample.values * sample.read(COUNTED).astype(float),
+        "others": sample.read(REPLACED[column]).astype(float),
+    }
+    return pd.DataFrame(counts, index=pd.Index(key_trials(sample.read("seed").tolist())))
 
 
 def _find_shift(old: Sample, new: Sample) -> float:
