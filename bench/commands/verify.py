@@ -30,7 +30,7 @@ budget_option = partial(one_option, default="0")
 @list_option(
     "-a", "--algorithms", help="Names from `list`, file.py[:Class] or ./program.  [default: all]"
 )
-@list_option("-n", "--nodes", default="3", help="Cluster sizes, such as 3,4.")
+@list_option("-n", "--nodes", default="3", help="Cluster sizes; without it, 4 and 5 are sampled.")
 @budget_option("--crashes", default="1", help="Allow up to N crashes, at any step.")
 @budget_option("--recoveries", help="Allow up to N restarts of crashed nodes.")
 @budget_option("--losses", help="Allow up to N lost messages.")

@@ -19,7 +19,7 @@ from bench.engines.simulate.simulation import Simulation
 from bench.errors import AlgorithmError, BadInputError, ElectionBenchError, HarnessError
 from bench.oracle.random_scenarios import SEEDS
 from bench.trial.execution_record import Execution, Monitor, StopReason
-from bench.trial.limits import name_most_frequent
+from bench.trial.limits import name_unending
 from bench.trial.loader.tracebacks import find_user_line
 from bench.trial.network.topology import choose_graph
 from bench.trial.properties import format_properties
@@ -169,7 +169,7 @@ class CheckedSimulation(Simulation):
         """Charge one event to the budget."""
         self.left -= 1
         if self.is_stopped:
-            mostly = name_most_frequent(self.count_by_kind())
+            mostly = name_unending(self.count_by_kind())
             raise RunawayError(f"it does not end, even after thousands of events{mostly}")
 
     def run(self) -> Execution:

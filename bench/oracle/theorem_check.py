@@ -15,7 +15,7 @@ from bench.oracle.stalls import StalledError, run_watched
 from bench.trial.events import SHOWN_BYTES
 from bench.trial.execution_record import EventKind, Execution, StopReason, TrialVerdict
 from bench.trial.judge_election import may_fail
-from bench.trial.limits import name_most_frequent
+from bench.trial.limits import name_unending
 from bench.trial.measure_row import make_row
 from bench.trial.network.topology import make_arrangement
 from bench.trial.row import KindCount, Trial
@@ -338,7 +338,7 @@ def explain_failure(
 ) -> str | None:
     """Explain a trial that hit its limit, or an implicit election that fails too often."""
     if row.stop == StopReason.HORIZON and scenario.limit:
-        sent = f"{row.messages} messages{name_most_frequent(execution.sent)}"
+        sent = f"{row.messages} messages{name_unending(execution.sent)}"
         return f"stopped after {sent}, {max_messages(scenario)} by the theorem"
     if row.unlucky and not elects_with_other_seed(engine, scenario):
         tried = f"{IMPLICIT_ELECTION_ATTEMPTS} elections of {IMPLICIT_ELECTION_ATTEMPTS}"

@@ -56,7 +56,7 @@ from bench.regress.sampled.new_samples import MAX_ENDLESS_TRIALS
 from bench.trial.execution_record import COMPLETE, Execution, StopReason, TrialVerdict
 from bench.trial.faults.parser import Fault
 from bench.trial.judge_election import compute_outcome, name_violation
-from bench.trial.limits import name_most_frequent
+from bench.trial.limits import name_unending
 from bench.trial.resolve import runs_asyncio
 from bench.trial.scenario import Scenario, find_algorithm, trial_seed
 
@@ -194,7 +194,7 @@ def check_heartbeats(algorithm: str) -> Iterator[ExactMeasurement]:
     cases += [({}, n) for n in FORMULA_SIZES]
     for parameters, n in cases:
         scenario = make_case_scenario(algorithm, n, parameters=parameters, latency="500us")
-        found, is_late = count_heartbeats(scenario)
+        found, is_late, unstable = count_heartbeats(scenario)
         name = f"{format_case_parameters(parameters)}{HEARTBEATS_CASE} n={n}"
         measured = HeartbeatMeasurement(
             name=name,
@@ -205,11 +205,13 @@ def check_heartbeats(algorithm: str) -> Iterator[ExactMeasurement]:
         )
         expected = COUNTED_PERIODS * pulse.messages(arrangement_of(scenario))
         if pulse.claims_messages and found != expected:
-            yield replace(measured, wrong=[f"{found} in ten periods, {expected} by the theorem"])
+            wrong = unstable or f"{found} in ten periods, {expected} by the theorem"
+            yield replace(measured, wrong=[wrong])
         elif found:
             yield measured
         else:
-            yield replace(measured, messages=None, lapse="no heartbeats flow under a stable leader")
+            lapse = unstable or "no heartbeats flow under a stable leader"
+            yield replace(measured, messages=None, lapse=lapse)
         if not found:
             return  # no leader became stable within the limits, and more sizes would take as long
 
@@ -222,8 +224,8 @@ def check_idle(algorithm: str) -> Iterator[ExactMeasurement]:
     first = make_case_scenario(algorithm, IDLE_NODES, latency="500us")
     scenario = prolong(first, "observe", IDLE_PERIODS)
     measured = IdleMeasurement(name=IDLE_CASE, messages=None, proven=False, scenario=scenario)
-    if measure_settling(first) is None:
-        yield replace(measured, lapse="no leader becomes stable")
+    if unstable := measure_settling(first).unstable:
+        yield replace(measured, lapse=unstable, rerun=replay_command(first, "simulate"))
         return
     scenario, execution = run_idle(scenario)
     during = f"in {IDLE_PERIODS:,} heartbeat periods in which nothing fails"
@@ -261,7 +263,7 @@ def check_mean(algorithm: str) -> Iterator[ExactMeasurement]:
         execution = CheckedSimulator().run(replace(scenario, limit=limit))
         total = count_by_kind(execution).total()
         if execution.stop not in COMPLETE:
-            sent = f"{total} messages{name_most_frequent(execution.sent)}"
+            sent = f"{total} messages{name_unending(execution.sent)}"
             wrong = f"stopped after {sent}, {expected:.0f} on average by the theorem"
             yield ExactMeasurement(
                 name=name, messages=total, wrong=[wrong], varies=True, is_stopped=True
@@ -380,7 +382,7 @@ def describe_failure(execution: Execution, scenario: Scenario) -> str | None:
     if execution.stop == StopReason.ERROR:
         return f"raise {execution.error}"
     if verdict == TrialVerdict.UNKNOWN:
-        return ENDLESS + name_most_frequent(execution.sent)
+        return ENDLESS + name_unending(execution.sent)
     leaders = len(execution.monitor.open_intervals)
     if leaders > 1:
         return "end with several leaders"

@@ -9,6 +9,7 @@ from algorithms.model import Periodic
 from bench.oracle.checked_simulation import RUNAWAY_EVENTS, CheckedSimulator
 from bench.trial.execution_record import COMPLETE, Execution, StopReason
 from bench.trial.faults.parser import parse_joined
+from bench.trial.judge_election import explain_endless
 from bench.trial.scenario import Scenario, trial_seed
 
 SETTLING_PERIODS = 100.53  # no round number, at which rounding would decide if a message counts
@@ -35,6 +36,14 @@ class Heartbeats(NamedTuple):
 
     messages: int  # 0 if no leader became stable
     is_late: bool = False  # whether the leader became stable only after `SETTLING_PERIODS`
+    unstable: str | None = None  # as in `Settling`
+
+
+class Settling(NamedTuple):
+    """How a first election comes to rest."""
+
+    periods: float = 0.0  # after which its leader is stable
+    unstable: str | None = None  # why it never does
 
 
 def prolong(scenario: Scenario, fault: str, periods: float) -> Scenario:
@@ -45,21 +54,22 @@ def prolong(scenario: Scenario, fault: str, periods: float) -> Scenario:
     return replace(scenario, faults=faults, horizon=scenario.horizon + duration, limit=MAX_EVENTS)
 
 
-def measure_settling(scenario: Scenario) -> float | None:
-    """Return after how many periods the first leader is stable, or None if none ever is."""
+def measure_settling(scenario: Scenario) -> Settling:
+    """Return after how many periods the first leader is stable, or why that cannot be told."""
     assert scenario.own_heartbeat is not None
     execution = CheckedSimulator().run(replace(scenario, limit=MAX_EVENTS))
     if execution.stop != StopReason.SETTLED:
-        return None
-    return (execution.counted_until - execution.counted_from) / 1e9 / scenario.own_heartbeat.period
+        return Settling(unstable=explain_endless(execution, scenario) or "no leader becomes stable")
+    seconds = (execution.counted_until - execution.counted_from) / 1e9
+    return Settling(seconds / scenario.own_heartbeat.period)
 
 
 def count_heartbeats(scenario: Scenario) -> Heartbeats:
     """Count the messages of `COUNTED_PERIODS`, long after the first election."""
     settling = measure_settling(scenario)
-    if settling is None:
-        return Heartbeats(0)
-    is_late = settling > SETTLING_PERIODS
+    if settling.unstable:
+        return Heartbeats(0, unstable=settling.unstable)
+    is_late = settling.periods > SETTLING_PERIODS
 
     def count(periods: float) -> int:
         lasting = prolong(scenario, "observe" if is_late else "none", periods)

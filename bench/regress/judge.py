@@ -22,7 +22,7 @@ from bench.regress.sampled.cases import list_periodic_kinds
 from bench.regress.sampled.defects import describe_defect, find_rerun
 from bench.regress.sampled.mean_comparison import format_percent_change
 from bench.regress.sampled.message_attribution import SAFETY_VIOLATION
-from bench.regress.sampled.new_samples import LeftOut, could_all_fail, describe_limits
+from bench.regress.sampled.new_samples import LeftOut, could_all_fail, explain_failure
 from bench.regress.sampled.paired_comparison import Direction
 from bench.regress.sampled.samples import Measure
 from bench.regress.sampled.traffic import count_shown
@@ -299,7 +299,7 @@ def _describe_move(compared: Comparison, is_slower: bool) -> Move:
         measure = next(iter(rises))  # the first explains the others
         reasons = compared.describe(Direction.RISE)
         if measure == Measure.FAILED and _never_ends(compared):
-            reasons[0] += f": {describe_limits(compared.case.scenario(0))}"
+            reasons[0] += f": {explain_failure(compared.case)}"
         return Move(
             reasons,
             is_rise=True,

@@ -17,7 +17,7 @@ from bench.trial.execution_record import StopReason, TrialVerdict
 from bench.trial.failure_detector import DirectTiming
 from bench.trial.fault_log import count_most_down
 from bench.trial.faults.spec import read_fault
-from bench.trial.judge_election import PERIODIC_HINT, name_violation
+from bench.trial.judge_election import describe_endless, name_violation
 from bench.trial.parameter_units import split_parameters
 from bench.trial.resolve import find_variant, is_program
 from bench.trial.row import DEADLOCK, Row, SystemTrial, Trial
@@ -112,8 +112,7 @@ def describe_failure(row: Row) -> str:
         if row.guard:
             return f"it does not end: the trial was stopped at the limit of {row.guard}"
         if row.endless_message:
-            sent = f"messages never stop (mostly {row.endless_message})"
-            return f"all nodes agree on a leader, but {sent}; {PERIODIC_HINT}"
+            return describe_endless(row.endless_message)
         return f"it does not end: {progress} when the horizon stopped the trial"
     stuck = DEADLOCK if row.is_deadlock else "nothing more happens"
     if row.verdict == TrialVerdict.SPLIT:

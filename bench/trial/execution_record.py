@@ -68,6 +68,7 @@ class EventKind(StoredWord):
     TRUST = auto()
     EPOCH = auto()
     ELECT = auto()
+    SAVE = auto()  # only the model checker records it
     CRASH = auto()
     RECOVER = auto()
     PAUSE = auto()

@@ -57,6 +57,18 @@ def name_most_frequent(sent: Mapping[type[Message], int]) -> str:
     return f" (mostly {max(own, key=sent.__getitem__).__name__})" if own else ""
 
 
+def name_unending(sent: Mapping[type[Message], int]) -> str:
+    """Return words as `name_most_frequent` does, for a trial that did not end.
+
+    Heartbeats go on in every trial, so they must not hide the message that keeps this one going.
+    """
+    mostly = name_most_frequent(sent)
+    others = name_most_frequent({it: sent[it] for it in sent if not issubclass(it, Periodic)})
+    if others in ("", mostly):
+        return mostly
+    return f"{mostly.removesuffix(')')}; apart from heartbeats, {others.removeprefix(' (')}"
+
+
 class RateGuard:
     """Detects a message storm by its rate, so that a sound trial may be as long as it likes.
 

@@ -7,6 +7,7 @@ large system would. Their budget is in steps, so that the verdict does not depen
 
 import random
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from itertools import chain, count, product
 from math import ceil
 from typing import NamedTuple
@@ -14,14 +15,15 @@ from typing import NamedTuple
 import msgspec
 
 from algorithms.model import Id
-from bench.trial.scenario import find_algorithm
+from bench.errors import BadInputError
+from bench.trial.scenario import find_algorithm, find_variant
 from bench.verify.describe_search_limits import allows_isolation
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.states import Move, SystemState
 from bench.verify.explorer.progress import note_states
 from bench.verify.explorer.search import MAX_HIDDEN_STATES, NONTERMINATION
 from bench.verify.model_variations import NO_FAULTS, Variation, list_mixed_faults
-from bench.verify.options import VerifyOptions, make_system, vary_delays
+from bench.verify.options import VerifyOptions, choose_arrangements, make_system, vary_delays
 from bench.verify.property_orders import list_value_choices
 from bench.verify.replay_walk_shrink import (
     FAULT_PROBABILITIES,
@@ -30,6 +32,8 @@ from bench.verify.replay_walk_shrink import (
     cycle_violation,
     take_steps,
 )
+from bench.verify.small_graphs import list_graphs
+from bench.verify.timeline_options import FURTHER_SIZES
 from bench.verify.violation import Violation, simplify
 
 # Steps of all walks times the number of nodes, since the time for a step grows with that. Among
@@ -46,6 +50,7 @@ MAX_LOCAL_STATES = 4_000  # each of them runs handlers, which takes far longer t
 # Of a fault in each step; walks take turns. After an early crash few violations are possible
 PROBABILITIES = (0, *FAULT_PROBABILITIES)
 MAX_INPUTS = 4  # how many choices of values, a graph and an arrangement of ids share the steps
+FURTHER_STEPS = 2_000  # of all walks at each size beyond that of the search
 
 
 class WalkTask(NamedTuple):
@@ -86,6 +91,35 @@ def walk_first(
             return simplify(found, asked)
         last_term = max(last_term, found)
     return last_term
+
+
+def list_further_sizes(options: VerifyOptions, algorithm: str) -> list[int]:
+    """List the sizes that get walks after a search, since a bug may need more than three nodes."""
+    is_plain_sample = options.walks and not options.timelines
+    if options.typed & {"nodes", "ids"} or options.schedule is not None or is_plain_sample:
+        return []
+    sizes = list[int]()
+    for n in find_algorithm(algorithm).model.possible_sizes(FURTHER_SIZES):
+        # A graph, a list of values or the initiators may fit only one size
+        with suppress(BadInputError):
+            make_system(options, algorithm, range(1, n + 1))
+            sizes.append(n)
+    return sizes
+
+
+def walk_further(options: VerifyOptions, algorithm: str, n: int) -> Violation | None:
+    """Take a few random walks among `n` nodes, within the model, and return a violation."""
+    model = find_variant(algorithm, options.parameters.get(algorithm, {})).model
+    options = msgspec.structs.replace(options, limit=min(options.limit, FURTHER_STEPS))
+    # A crash would test the suite's rerun, and a late timer would leave the model
+    if model.failures == "none":
+        options = msgspec.structs.replace(options, crashes=0, recoveries=0)
+    if model.timing == "synchronous" and options.late:
+        options = msgspec.structs.replace(options, late=False, epochs=0)
+    arrangements = choose_arrangements(find_algorithm(algorithm), n, "all", options.seed)
+    graphs = list_graphs(model, n, options.topology)
+    found = walk_first(options, algorithm, graphs, list(arrangements))
+    return found if isinstance(found, Violation) else None
 
 
 def list_tasks(

@@ -26,6 +26,7 @@ from bench.trial.undeclared_knowledge import add_knowledge_hint
 from bench.verify.counterexample import format_counterexample, make_counterexample_log
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.progress import format_heading
+from bench.verify.first_walks import list_further_sizes, walk_further
 from bench.verify.model_check import (
     NEVER_ELECTS,
     SearchSummary,
@@ -77,8 +78,7 @@ def run_verify(
     systems = list[dict[str, object]]()
     for algorithm, size in product(options.algorithms, options.nodes):
         found = verify_size(options, algorithm, size, write)
-        # A timeline may fail only with more nodes than the main search had
-        n = found.timeline["n"] if found.timeline else size
+        n = found.failed_size or size
         findings[f"{algorithm} n={n}"] = found
         systems.append({"algorithm": algorithm, "n": n, **found.as_json()})
     verdict = summarize(findings, is_sample=options.walks > 0)
@@ -95,7 +95,7 @@ def verify_size(options: VerifyOptions, algorithm: str, n: int, write: Write) ->
     timelines = TimelineStep(options, algorithm, next(arrange_nodes(options, algorithm, n)))
     try:
         found = examine_with_timelines(timelines, main_lines.append)
-        if found.timeline and options.schedule is None:
+        if found.failed_size and options.schedule is None:
             # They would call an algorithm safe that has just failed
             main_lines.clear()
             options.covered.intersection_update(covered)
@@ -133,10 +133,25 @@ def examine_with_timelines(timelines: TimelineStep, write: Write) -> SizeResult:
         return found
     if found.reason == NO_WALK_ELECTS and timelines.result.timelines:
         # The walks were too short, but each of these timelines has elected a leader
-        found = SizeResult(
-            Decision.PASS, describe_walks(options), limits=(*found.limits, NO_WALK_ELECTS)
-        )
-    return timelines.add_to(found)
+        found = found._replace(outcome=Decision.PASS, reason=describe_walks(options))
+        found = found.with_limits(NO_WALK_ELECTS)
+    found = timelines.add_to(found)
+    return found if found.outcome == Decision.FAIL else add_further_walks(timelines, found)
+
+
+def add_further_walks(timelines: TimelineStep, found: SizeResult) -> SizeResult:
+    """Take random walks among more nodes, whose counterexample replaces all that was `found`."""
+    options, algorithm = timelines.options, timelines.algorithm
+    sizes = list_further_sizes(options, algorithm)
+    for n in sizes:
+        if violation := walk_further(options, algorithm, n):
+            timelines.lines.clear()
+            failure = report_counterexample(violation, timelines.lines.append)
+            reason = f"among {n} nodes, {failure.reason}"
+            return SizeResult(
+                Decision.FAIL, reason, failure.replay, states=found.states, failed_size=n
+            )
+    return found._replace(walked_sizes=tuple(sizes))
 
 
 def arrange_nodes(options: VerifyOptions, algorithm: str, n: int) -> Iterator[tuple[Id, ...]]:

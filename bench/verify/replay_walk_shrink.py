@@ -2,11 +2,11 @@
 
 import random
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
 import msgspec
 
-from algorithms.model import Position
+from algorithms.model import Position, Save
 from bench._support.progress_clock import note_progress
 from bench.trial.events import Event
 from bench.trial.execution_record import EventKind
@@ -20,6 +20,7 @@ from bench.verify.explorer.model.states import (
     Draws,
     LocalInput,
     Move,
+    Response,
     Signal,
     SystemState,
     is_terminal,
@@ -205,17 +206,15 @@ def record_step(system: StateSpace, state: SystemState, move: Move) -> WalkStep:
     node = move.position
     local = system.network.local_of(state, node)
     response = system.nodes.response(LocalInput(local, node, move.event), move.draws)
+    epoch = 0 if response.error else system.nodes.locals[response.local].epoch
     before = system.nodes.locals[max(0, local)]  # below 0 is a dead node that may recover
-    if before and not response.error:
-        epoch = system.nodes.locals[response.local].epoch
-        if epoch != before.epoch:
-            step.events.append(Event(0, node, EventKind.EPOCH, term=epoch))
-    for (_, term), leader in system.transitions.list_elected(response, move):
-        step.events.append(Event(0, node, EventKind.ELECT, leader=leader, term=term))
+    if before and not response.error and epoch != before.epoch:
+        step.events.append(Event(0, node, EventKind.EPOCH, term=epoch))
 
     has_crashed = move.kept >= 0
     sends = response.sends[: move.kept] if has_crashed else response.sends
-    for link, arrival in sends:
+    step.events += list_shown(response, node, epoch, sent=0)
+    for sent, (link, arrival) in enumerate(sends, 1):
         if link != TO_STORAGE:
             text = str(system.nodes.events.by_number[arrival].msg)
             _, peer = system.rules.link_ends(link)
@@ -223,9 +222,21 @@ def record_step(system: StateSpace, state: SystemState, move: Move) -> WalkStep:
             if is_dropped(system, state, link, arrival):
                 place = len(system.network.list_waiting(state, link))
                 step.events.append(Event(0, node, EventKind.DROP, peer, text=text, sequence=place))
+        step.events += list_shown(response, node, epoch, sent)
     if has_crashed:
         step.events.append(Event(0, node, EventKind.CRASH))
     return step
+
+
+def list_shown(response: Response, node: Position, epoch: int, sent: int) -> Iterator[Event]:
+    """Yield whom a node elects or gives up, and what it saves, after so many of its sends."""
+    for place, effect in response.shown:
+        if place != sent:
+            continue
+        if isinstance(effect, Save):
+            yield Event(0, node, EventKind.SAVE, text=str(effect.record))
+        else:
+            yield Event(0, node, EventKind.ELECT, leader=effect.leader, term=effect.term or epoch)
 
 
 def is_dropped(system: StateSpace, state: SystemState, link: int, arrival: int) -> bool:

@@ -17,7 +17,7 @@ from bench.oracle.lease_trials import find_lease_violation
 from bench.oracle.theorem_check import measure_trial
 from bench.trial.execution_record import StopReason
 from bench.trial.faults.parser import parse_joined
-from bench.trial.judge_election import may_fail, name_violation
+from bench.trial.judge_election import describe_endless, may_fail, name_violation
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario, trial_seed
 from bench.verify.explorer.enumerate_moves import StateSpace
@@ -92,8 +92,12 @@ def describe_end(row: Trial, is_lease: bool = False) -> str:
     """Describe how an election failed."""
     if row.stop == StopReason.ERROR:
         return f"a node fails: {row.error}"
+    if row.endless_message:
+        return describe_endless(row.endless_message)
     if row.stop == StopReason.HORIZON:
         limit = f"{HORIZON:,} delta or {MAX_MESSAGES:,} messages"
+        if row.agreed_at_stop:
+            return f"all nodes agree on a leader, but the election has not ended after {limit}"
         return f"nodes still do not agree on a leader after {limit}"
     if row.violations:
         return name_violation(is_lease)

@@ -1,6 +1,6 @@
 """Hold what `verify` found for one algorithm and size, and make the last line of such results."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from bench._support.plural import pluralize
@@ -25,6 +25,8 @@ class SizeResult(NamedTuple):
     states: int = 0  # of a main search that found no violation
     timelines: int = 0  # that were simulated within the model
     timeline: Mapping[str, object] | None = None  # that fails, as `--json` has it
+    walked_sizes: tuple[int, ...] = ()  # beyond that of the search, at which walks found nothing
+    failed_size: int | None = None  # of the timeline or such a walk that fails
 
     @property
     def verdict(self) -> Verdict:
@@ -33,8 +35,11 @@ class SizeResult(NamedTuple):
         reason = self.reason
         if reason in NO_MODEL_CHECK:
             reason = f"no violation in {counts}; {reason}"
-        elif self.outcome == Decision.PASS and self.timelines:
-            reason += f", nor in {pluralize(self.timelines, 'timeline')}"
+        elif self.outcome == Decision.PASS:
+            if self.walked_sizes:
+                reason += f", nor in {describe_further_walks(self.walked_sizes)}"
+            if self.timelines:
+                reason += f", nor in {pluralize(self.timelines, 'timeline')}"
         elif self.outcome == Decision.FAIL and counts:
             reason += f" (found after {counts})"
         elif self.outcome == Decision.INCONCLUSIVE and self.states:
@@ -47,7 +52,7 @@ class SizeResult(NamedTuple):
 
     def as_json(self) -> dict[str, object]:
         details = self._asdict()
-        del details["outcome"], details["reason"]
+        del details["outcome"], details["reason"], details["failed_size"]
         if self.outcome == Decision.INCONCLUSIVE:
             details["limits"] = (self.reason, *self.limits)
         return {**self.verdict.as_json(), **details}
@@ -57,6 +62,10 @@ def format_counts(states: int, timelines: int) -> str:
     """Format the counts that are not 0, as in `12 states and 5,000 timelines`."""
     counts = {"state": states, "timeline": timelines}
     return " and ".join(pluralize(count, noun) for noun, count in counts.items() if count)
+
+
+def describe_further_walks(sizes: Iterable[int]) -> str:
+    return f"random walks among {' and '.join(map(str, sizes))} nodes"
 
 
 def summarize(findings: Mapping[str, SizeResult], is_sample: bool = False) -> Verdict:
@@ -72,6 +81,8 @@ def summarize(findings: Mapping[str, SizeResult], is_sample: bool = False) -> Ve
         timelines = sum(found.timelines for found in findings.values())
         if counts := format_counts(states, timelines):
             reason += f" ({counts})"
+        if sizes := sorted({n for found in findings.values() for n in found.walked_sizes}):
+            reason += f", nor in {describe_further_walks(sizes)}"
         if unchecked := sum(found.reason in NO_MODEL_CHECK for found in findings.values()):
             reason += f"; only timelines were searched in {unchecked} of them"
         return Verdict(outcome, reason)

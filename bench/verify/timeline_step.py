@@ -220,7 +220,8 @@ def report_timeline(options: VerifyOptions, trial: TimelineTrial, write: Write) 
         write(f"{INDENT}-f counts nodes from 0, so {example}")
     write(f"{INDENT}{ON_PROCESSES}")
     timeline = {"n": scenario.n, "seed": trial.seed, "faults": scenario.fault, "steps": steps}
-    return SizeResult(Decision.FAIL, what, command, timeline=timeline | {"violation": details})
+    timeline["violation"] = details
+    return SizeResult(Decision.FAIL, what, command, timeline=timeline, failed_size=scenario.n)
 
 
 def report_unrepeatable(

@@ -23,7 +23,7 @@ from bench.errors import BadInputError, ElectionBenchError, HarnessError
 from bench.trial.execution_record import COMPLETE, TrialVerdict, classify
 from bench.trial.ids_initiators_seed import choose_initiators, read_ids
 from bench.trial.judge_election import compute_outcome
-from bench.trial.limits import name_most_frequent
+from bench.trial.limits import name_unending
 from bench.trial.network.latency import make_sampler
 from bench.trial.scenario import Scenario, is_program, trial_seed
 
@@ -110,7 +110,7 @@ def count_messages(scenario: Scenario, limit: int | None = None) -> Count:
         raise
     except _MessageLimitError:
         counted = delivered - heartbeats if delivered - heartbeats > limit else delivered
-        mostly = name_most_frequent(simulation.count_by_kind())
+        mostly = name_unending(simulation.count_by_kind())
         return Count(counted, is_elected=False, work=delivered, is_stopped=True, mostly=mostly)
     except Exception as error:
         return Count(delivered, is_elected=False, work=limit, error=name_error(error))

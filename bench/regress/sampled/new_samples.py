@@ -21,7 +21,7 @@ from bench.regress.sampled.samples import (
 )
 from bench.trial.availability import ends_in_deadlock
 from bench.trial.execution_record import StopReason
-from bench.trial.judge_election import find_excuse, was_disconnected
+from bench.trial.judge_election import explain_endless, find_excuse, was_disconnected
 from bench.trial.resolve import runs_asyncio
 from bench.trial.row import DEADLOCK
 from bench.trial.scenario import Scenario, find_algorithm, is_program
@@ -101,7 +101,7 @@ def explain_failure(case: SampledCase) -> str:
     elif ends_in_deadlock(execution, scenario):
         reason = DEADLOCK
     elif execution.stop == StopReason.HORIZON:
-        reason = describe_limits(scenario)
+        reason = explain_endless(execution, scenario) or describe_limits(scenario)
     if case.variation == "ids=large":
         reason += f"; {DECLARE_IDS}"
     return "; ".join([reason, *execution.notes[:1]])

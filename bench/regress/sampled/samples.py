@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from bench.regress.sampled.cases import SampledCase, list_periodic_kinds
 from bench.regress.sampled.message_attribution import CauseCountingSimulation
 from bench.regress.sampled.payload import PAYLOAD
-from bench.trial.limits import name_most_frequent
+from bench.trial.limits import name_unending
 from bench.trial.resolve import runs_asyncio
 from bench.trial.scenario import find_algorithm
 
@@ -26,7 +26,7 @@ DETAIL = "#"
 # If it did not terminate: after how many messages a limit stopped it, or 0 if it raised an
 # exception, deadlocked or reached the horizon
 UNFINISHED = "#unfinished"
-MOSTLY = "#mostly"  # 1 if the limit stopped it; the words of `name_most_frequent` follow
+MOSTLY = "#mostly"  # 1 if the limit stopped it; the words of `name_unending` follow
 DEFECT = "#defect "  # 1 if it had the defect whose name follows
 NOTE = "#note "  # 1 if it had the note whose text follows
 UPTIME = "#uptime"  # if heartbeats are counted in a window: the fraction of it with a leader
@@ -168,7 +168,7 @@ def count_once(case: SampledCase, rep: int) -> Counts:
     if not has_ended:
         counts[UNFINISHED] = simulation.causes.total() if simulation.is_stopped else 0
     if simulation.is_stopped:
-        counts[MOSTLY + name_most_frequent(simulation.execution.sent)] = 1
+        counts[MOSTLY + name_unending(simulation.execution.sent)] = 1
     return counts
 
 

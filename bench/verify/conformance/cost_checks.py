@@ -7,6 +7,7 @@ from bench.oracle.theorem_check import Runner, check_trial
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario, find_algorithm
 from bench.verify.conformance.invariants import (
+    advise_on_failure,
     blame_rerun,
     is_excused,
     make_check_scenario,
@@ -53,7 +54,7 @@ def check_against_theorem(engine: Runner, scenario: Scenario) -> Trial:
             warn_of_excuse(checked.row)
             return checked.row
         if checked.wrong and (checked.row.is_broken or checked.row.withheld):
-            hint = "elect the same live leader in every live node"
+            hint = advise_on_failure(checked.row)
             raise_nonconforming("; ".join(checked.wrong), hint, scenario, engine.name)
     if checked.wrong:
         hint = "correct the algorithm, or the closed form that it claims"

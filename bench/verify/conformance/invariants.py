@@ -120,8 +120,16 @@ def check_row(row: Trial, scenario: Scenario, engine: str) -> None:
             what = f"{name} is {found!r}, not {right!r}"
             if name == "stop" and row.is_deadlock:
                 what = DEADLOCK
-            hint = "elect the same live leader in every live node"
-            raise_nonconforming(what, hint, scenario, engine)
+            raise_nonconforming(what, advise_on_failure(row), scenario, engine)
+
+
+def advise_on_failure(row: Trial) -> str:
+    """Say what an election has to do that did not end with one leader."""
+    if row.endless_message:
+        return f"all nodes agree, so stop sending {row.endless_message}, or declare it Periodic"
+    if row.agreed_at_stop:
+        return "all nodes agree, so stop their timers and messages"
+    return "elect the same live leader in every live node"
 
 
 def measure_invariants(engine: Runner, scenario: Scenario) -> dict[str, object]:

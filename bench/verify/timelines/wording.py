@@ -9,6 +9,7 @@ from bench.trial.events import Log
 from bench.trial.execution_record import Execution, StopReason
 from bench.trial.faults.whom import ALL, LEADER, parse_whom
 from bench.trial.format_names_and_units import join_names
+from bench.trial.judge_election import explain_endless
 from bench.trial.row import Trial
 from bench.trial.scenario import Scenario
 from bench.verify.timelines.timeline import TICKS_PER_DELTA, Kind, TimedFault, to_fault
@@ -118,6 +119,8 @@ def describe_failure(trial: TimelineTrial, row: Trial, log: Log) -> tuple[str, s
         has_leader = execution.monitor.count_acting() > 0
         what = "nodes never agree on a leader" if has_leader else "no node leads"
         return f"deadlock: {what}", f"{views}; none has set a timer or has a message in flight"
+    if endless := explain_endless(execution, scenario):
+        return endless, f"in the end, {views}"
     if simulation.runaway:
         stopped = f"it was stopped at the limit of {execution.guard}"
         return "the election does not end", f"{stopped}; so far, {views}"

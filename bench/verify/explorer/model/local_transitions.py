@@ -89,6 +89,7 @@ class EffectCollector:
         self.sends: list[InFlight] = []
         self.elected: list[ElectCall] = []
         self.timers: list[TimerUpdate] = []
+        self.shown: list[tuple[int, Elect | Save]] = []
 
 
 class LocalTransitions:
@@ -368,7 +369,8 @@ class LocalTransitions:
         if node.leader and node.leader != found.leader:
             mark = Mark.SILENT
         local = self.register(node, found.down, found.leadership, mark, exceeds_draws)
-        return Response(local, tuple(found.sends), tuple(found.elected), tuple(found.timers))
+        effects = tuple(found.sends), tuple(found.elected), tuple(found.timers)
+        return Response(local, *effects, shown=tuple(found.shown))
 
     def reset_rng(self, node: Node) -> None:
         """Make a node draw the same numbers at each event, or no state would ever recur.
@@ -402,9 +404,11 @@ class LocalTransitions:
             _, incarnation = self.down.by_number[-found.down]
             found.down = -self.down[effect.record, incarnation]
             found.sends.append((TO_STORAGE, found.down))
+        found.shown.append((len(found.sends), effect))
 
     def take_election(self, effect: Elect, found: EffectCollector) -> None:
         """Record that a node elects a leader, perhaps itself, or gives one up."""
+        found.shown.append((len(found.sends), effect))
         found.leadership = None
         found.leader = effect.leader
         if effect.leader == self.rules.ids[found.position]:

@@ -5,7 +5,7 @@ from typing import Any, ClassVar, NamedTuple
 
 import msgspec
 
-from algorithms.model import Id, Key, Message, Node, Position
+from algorithms.model import Elect, Id, Key, Message, Node, Position, Save
 from algorithms.reelection import Newer
 from bench.trial.execution_record import EventKind
 
@@ -126,6 +126,8 @@ class Response(msgspec.Struct):
     elected: tuple[ElectCall, ...] = ()
     timers: tuple[TimerUpdate, ...] = ()
     error: str | None = None  # what it did wrong, such as raising
+    # What a counterexample shows between the sends, each with the number of sends before it
+    shown: tuple[tuple[int, Elect | Save], ...] = ()
 
 
 class LocalState(msgspec.Struct):
