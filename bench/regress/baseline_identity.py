@@ -14,7 +14,7 @@ from algorithms import ALGORITHMS
 from bench._support.text_files import decode_text
 from bench.regress.added_cases import ADDED_CASES
 from bench.regress.baseline import Baseline, Identity, algorithm_label, combine_sides, identity_of
-from bench.regress.renamed_messages import rename_entries, renamed_messages
+from bench.regress.renamed_messages import list_sent_types, rename_entries, renamed_messages
 from bench.regress.sampled.asyncio_cases import choose_stretch
 from bench.trial.labels import pair, unique_labels
 from bench.trial.loader.infer_class_name import split_name
@@ -71,9 +71,12 @@ def match_algorithms(stored: Baseline, path: Path, names: Sequence[str], update:
     labels = kept | choose_new_labels([name for name in names if name not in kept], taken)
     for name, former in matcher.found.items():
         kinds = renamed_messages(stored, former, name)
-        if len(kinds) > 1:
-            pairs = ", ".join(f"{new} with {old}" for old, new in kinds.items())
-            matcher.notes.append(f"renamed messages are compared by how they are sent: {pairs}")
+        # An asyncio program has a type for the reply to each request, even if it sends none
+        sent = list_sent_types(stored, former)
+        pairs = [f"{new} with {old}" for old, new in kinds.items() if old in sent]
+        if len(pairs) > 1:
+            how = "renamed messages are compared by how they are sent"
+            matcher.notes.append(f"{how}: {', '.join(pairs)}")
         stored = rename_entries(stored, former, labels[name], kinds)
     if has_conflict and not stored.conflicted:
         # Only a deleted algorithm was in conflict, so an update of any other removes the markers

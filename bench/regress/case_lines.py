@@ -87,12 +87,14 @@ def select_cases(results: Iterable[CaseResult], *statuses: Status) -> list[CaseR
 def severity(result: CaseResult) -> tuple[float, ...]:
     """Rank a case by how well it explains a verdict.
 
-    In this order, that favours a violation, what `--show` can print, the user's own settings, a
-    case that has moved by itself, the clearest of a group, a main election, and the smallest.
+    In this order, that favours a violation, a bug, what `--show` can print, the user's own
+    settings, a case that has moved by itself, the clearest of a group, a main election, and the
+    smallest.
     """
     can_show = bool(result.measured.when)
     return (
         bool(result.wrong),
+        result.move.has_bug,
         can_show,
         result.has_declared_parameters,
         result.move.together is None,

@@ -55,6 +55,7 @@ class Move(msgspec.Struct, frozen=True):
     measure: Measure = Measure.MESSAGES  # that has moved
     increase: Increase | None = None  # the message type at the root of the rise
     together: CaseGroup | None = None  # the cases that have moved with it
+    has_bug: bool = False  # whether the first reason names one, so that nobody should accept it
 
 
 class CaseResult(msgspec.Struct, frozen=True):

@@ -58,6 +58,8 @@ def measure_settling(scenario: Scenario) -> Settling:
     """Return after how many periods the first leader is stable, or why that cannot be told."""
     assert scenario.own_heartbeat is not None
     execution = CheckedSimulator().run(replace(scenario, limit=MAX_EVENTS))
+    if execution.stop == StopReason.ERROR:
+        return Settling(unstable=f"the algorithm raises {execution.error}")
     if execution.stop != StopReason.SETTLED:
         return Settling(unstable=explain_endless(execution, scenario) or "no leader becomes stable")
     seconds = (execution.counted_until - execution.counted_from) / 1e9

@@ -17,7 +17,7 @@ from bench.regress.measurements import (
     Trials,
     WorstMeasurement,
 )
-from bench.regress.root_cause import explain_rise
+from bench.regress.root_cause import explain_rise, find_minority_leader
 from bench.regress.sampled.cases import list_periodic_kinds
 from bench.regress.sampled.defects import describe_defect, find_rerun
 from bench.regress.sampled.mean_comparison import format_percent_change
@@ -300,12 +300,14 @@ def _describe_move(compared: Comparison, is_slower: bool) -> Move:
         reasons = compared.describe(Direction.RISE)
         if measure == Measure.FAILED and _never_ends(compared):
             reasons[0] += f": {explain_failure(compared.case)}"
+        bug = find_minority_leader(compared.case) if Measure.HEARTBEATS in rises else None
         return Move(
-            reasons,
+            [bug, *reasons] if bug else reasons,
             is_rise=True,
             measure=measure,
-            increase=explain_rise(compared, measure),
+            increase=None if bug else explain_rise(compared, measure),
             together=together,
+            has_bug=bool(bug),
         )
     if compared.setback or is_slower:
         return Move()

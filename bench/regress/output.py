@@ -29,7 +29,8 @@ def print_conclusion(conclusion: Conclusion, names: Iterable[str], verbose: bool
     if verbose:
         for result in results:
             click.echo(describe_case(result))
-        show_growth(fit_growth(results))
+        if growths := fit_growth(results):
+            show_growth(growths)
     if table := tabulate_verdict(results, names):
         print_table(table)
     for line in list_deviations(results):
@@ -57,7 +58,7 @@ def print_next_steps(path: Path, results: Sequence[CaseResult]) -> None:
     for result in failing:
         print_source_changes(result.algorithm, path, result)
     broken = select_cases(results, Status.BROKEN)
-    if failing and can_accept(broken):
+    if failing and can_accept(broken) and not any(it.move.has_bug for it in failing):
         aim = "record a known failure" if any(it.defects for it in broken) else "accept this"
         click.echo(f"to {aim} in {path}, add: --update --because 'REASON'")
 

@@ -39,6 +39,13 @@ def renamed_messages(stored: Baseline, label: str, algorithm: str) -> Pairing:
     return {old: new for old, new in pairing.items() if old != new}
 
 
+def list_sent_types(stored: Baseline, label: str) -> set[str]:
+    """Return the names that an algorithm's samples count, among them each type that it sends."""
+    samples = {case: it for case, it in stored.entries.items() if isinstance(it, CountSample)}
+    own = [it for case, it in samples.items() if algorithm_label(case) == label]
+    return {kind for sample in own for kind in sample.counts}
+
+
 def measure_traffic(stored: Baseline, label: str, algorithm: str) -> tuple[Traffic, Traffic]:
     """Return the traffic of the baseline's small cases, and today's in the same trials."""
     samples = read_cases(algorithm, label, stored.entries).samples

@@ -1,10 +1,11 @@
 """Name what has grown in a case: the message type at the root of a rise, and its cause."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from bench.regress.exact_cases import Increase
+from bench.regress.sampled.cases import SampledCase
 from bench.regress.sampled.mean_comparison import MeanChange, compare_means
-from bench.regress.sampled.paired_comparison import Direction
+from bench.regress.sampled.paired_comparison import NAMED_Z_SCORE, Direction
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import (
     HEARTBEAT_MEASURES,
@@ -12,11 +13,15 @@ from bench.regress.sampled.samples import (
     Mean,
     Measure,
     is_message_type,
+    make_simulation,
 )
 from bench.regress.sampled.traffic import split_both
 from bench.regress.sampled_checks import Comparison
+from bench.trial.availability import elects_by_majority
+from bench.trial.execution_record import FOREVER, EventKind
 
 BASELINE_REFERENCE = "in the baseline"
+SEARCHED_TRIALS = 3  # for a leader without a majority, which a wrong quorum allows in nearly all
 
 
 def explain_rise(compared: Comparison, measure: Measure) -> Increase | None:
@@ -28,6 +33,21 @@ def explain_rise(compared: Comparison, measure: Measure) -> Increase | None:
     if measure in HEARTBEAT_MEASURES:
         return find_increase(measure, rises, old.heartbeats, new.heartbeats)
     return find_increase(measure, rises, old.election, new.election)
+
+
+def find_minority_leader(case: SampledCase) -> str | None:
+    """Say that a node wins without a majority, if one does. Counts show only its heartbeats."""
+    leaves_no_majority = case.fault.startswith("partition:halves") and case.n % 2 == 0
+    if not (leaves_no_majority and elects_by_majority(case.scenario(0))):
+        return None
+    for rep in range(SEARCHED_TRIALS):
+        execution = make_simulation(case, rep).run()
+        times = {fired.what: fired.time for fired in execution.fired}
+        cut, heal = (times.get(it, FOREVER) for it in (EventKind.CUT, EventKind.HEAL))
+        if any(cut < leader.begin < heal for leader in execution.monitor.intervals):
+            votes = f"{case.n // 2} of {case.n} nodes"
+            return f"{votes} elect a leader without a majority (is the quorum too small?)"
+    return None
 
 
 def find_increase(
@@ -42,17 +62,20 @@ def find_increase(
     if not kinds:
         return None
     largest = max(kinds, key=lambda change: (is_message_type(change.kind), change.rise))
-    kind, cause = trace_to_root(largest.kind.partition(" after ")[0], before.counts, now.counts)
+    risen = {it.kind for it in compare_means(before, now) if it.z_score > NAMED_Z_SCORE}
+    first = largest.kind.partition(" after ")[0]
+    kind, cause = trace_to_root(first, before.counts, now.counts, risen)
     old, new = (sample.counts.get(kind, Mean()).mean for sample in (before, now))
     return Increase(kind, old, new, BASELINE_REFERENCE, cause) if new > old else None
 
 
 def trace_to_root(
-    kind: str, before: Mapping[str, Mean], now: Mapping[str, Mean]
+    kind: str, before: Mapping[str, Mean], now: Mapping[str, Mean], risen: Collection[str] = ()
 ) -> tuple[str, str | None]:
     """Follow a rise from the replies to what they answer; return a message type and its cause.
 
     If a shorter timer repeats more requests, the replies rise as much, but are not to blame.
+    `risen` has the types whose rise is more than noise.
     """
 
     def rise(count: str) -> float:
@@ -63,6 +86,9 @@ def trace_to_root(
         requests = before.get(cause, Mean()).mean
         if not requests:
             return rise(cause) > 0
+        # Not every request gets a reply, but each of the added ones may
+        if cause in risen and rise(cause) > rise(replies) / 2:
+            return True
         due = before.get(replies, Mean()).mean * rise(cause) / requests
         return due > rise(replies) / 2
 

@@ -6,6 +6,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from algorithms import ALGORITHMS
+from bench.errors import BadInputError
 from bench.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.case_result import CaseResult
 from bench.regress.exact_cases import LARGE_SIZES as EXACT_LARGE_SIZES
@@ -37,9 +38,13 @@ class SampleJob(NamedTuple):
     names_failures: bool = False  # whether its defects stand for the baseline's unnamed failures
 
     def run(self) -> CountSample | LeftOut:
-        if self.before is None:
-            return sample_new_case(self.case)
-        return repeat_sample(self.case, self.before)
+        try:
+            if self.before is None:
+                return sample_new_case(self.case)
+            return repeat_sample(self.case, self.before)
+        except BadInputError as error:
+            # An adapter may go wrong only under one fault, such as a restart
+            raise BadInputError(f"{error} (case{self.case.name}: {self.case})") from None
 
     @property
     def rank(self) -> tuple[bool, int]:

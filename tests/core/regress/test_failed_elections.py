@@ -138,7 +138,7 @@ def test_a_trial_that_only_reaches_a_limit_is_named_and_not_broken(regress):
     [
         (BULLY, "def on_trust(self, port): raise KeyError", check_recovery, "some elections raise KeyError"),
         (BULLY, SOMETIMES_TWICE, check_recovery, "depends on the schedule"),
-        (edits.RAFT, "def send_heartbeats(self): raise KeyError", check_heartbeats, "no heartbeats flow"),
+        (edits.RAFT, "def send_heartbeats(self): raise KeyError", check_heartbeats, "raises KeyError"),
     ],
     ids=["raises", "varies", "falls silent"],
 )
