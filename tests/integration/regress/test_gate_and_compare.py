@@ -12,6 +12,7 @@ from bench.report.compare.compare import compare_results
 from bench.report.compare.comparison import Difference
 from bench.report.compare.output import judge_comparison
 from tests import ROOT
+from tests.helpers import announcing_leader as leader
 from tests.helpers import raft_edits as edits
 from tests.helpers.gate import SmallGate
 
@@ -58,6 +59,19 @@ def test_the_gate_and_compare_agree(tmp_path, monkeypatch, capsys, source, older
     by_gate = next(it for it in ("worse", "better", "unchanged") if f" {it}" in said.splitlines()[-1])
     assert (by_gate, by_compare) == (verdict, verdict)
     assert (code == 1) == comparison.fails == (verdict == "worse")
+
+
+@pytest.mark.parametrize(
+    ("older", "newer", "fails"),
+    [((), leader.BY_HEARTBEAT, False), ((), leader.BY_TWO_HEARTBEATS, True), (leader.BY_HEARTBEAT, (), True)],
+    ids=["as many", "more", "the reverse"],
+)
+def test_both_let_heartbeats_replace_messages(tmp_path, monkeypatch, capsys, older, newer, fails):
+    regress = SmallGate(tmp_path, monkeypatch, capsys, ["under none n=5"])
+    regress(*older, source=leader.SOURCE, update=True)
+    before = run_mine(["none"], trials=20)
+    code, _ = regress(*newer, source=leader.SOURCE)
+    assert (code == 1, compare_results(before, run_mine(["none"], trials=20)).fails) == (fails, fails)
 
 
 def test_compare_names_a_larger_type_and_ignores_a_longer_name(tmp_path, monkeypatch):
