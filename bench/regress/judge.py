@@ -295,19 +295,21 @@ def _make_count(compared: Comparison, remark: str | None) -> Count:
 def _describe_move(compared: Comparison, is_slower: bool) -> Move:
     """Describe what has risen, or else what has fallen, if that is an improvement."""
     together = compared.find_group()
+    # Such a leader adds heartbeats, and saves the elections that used to fail
+    moves = [*compared.describe(Direction.RISE), *compared.describe(Direction.FALL)]
+    if moves and (bug := find_minority_leader(compared.case)):
+        return Move([bug, *moves], is_rise=True, has_bug=True)
     if rises := compared.select(Direction.RISE):
         measure = next(iter(rises))  # the first explains the others
         reasons = compared.describe(Direction.RISE)
         if measure == Measure.FAILED and _never_ends(compared):
             reasons[0] += f": {explain_failure(compared.case)}"
-        bug = find_minority_leader(compared.case) if Measure.HEARTBEATS in rises else None
         return Move(
-            [bug, *reasons] if bug else reasons,
+            reasons,
             is_rise=True,
             measure=measure,
-            increase=None if bug else explain_rise(compared, measure),
+            increase=explain_rise(compared, measure),
             together=together,
-            has_bug=bool(bug),
         )
     if compared.setback or is_slower:
         return Move()

@@ -36,7 +36,7 @@ def explain_rise(compared: Comparison, measure: Measure) -> Increase | None:
 
 
 def find_minority_leader(case: SampledCase) -> str | None:
-    """Say that a node wins without a majority, if one does. Counts show only its heartbeats."""
+    """Say that a node wins without a majority, if one does although the model needs one."""
     leaves_no_majority = case.fault.startswith("partition:halves") and case.n % 2 == 0
     if not (leaves_no_majority and elects_by_majority(case.scenario(0))):
         return None
