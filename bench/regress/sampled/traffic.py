@@ -14,7 +14,6 @@ from bench.regress.sampled.grid import add_window
 from bench.regress.sampled.mean_comparison import MeanChange, compare_means, select_decisive
 from bench.regress.sampled.paired_comparison import (
     Z_THRESHOLD,
-    Direction,
     Pairs,
     can_pair,
     pair_trials,
@@ -106,15 +105,14 @@ def list_pairs(case: SampledCase, before: CountSample, now: CountSample) -> dict
     # Pairs show even the part of a period by which a time differs, so no difference is noise here
     allowed = _allow_heartbeats(case, _drop_spreads(before), _drop_spreads(now))
     for measure in pairs.keys() & HEARTBEAT_MEASURES:
-        heartbeats = pairs[measure]._replace(allowed=allowed)
-        replacing = _find_replacing(heartbeats, pairs[REPLACED[measure]])
-        pairs[measure] = heartbeats._replace(replacing=replacing)
+        replacing = _find_replacing(pairs[measure], pairs[REPLACED[measure]])
+        pairs[measure] = pairs[measure]._replace(allowed=allowed, replacing=replacing)
     return pairs
 
 
 def _find_replacing(heartbeats: Pairs, others: Pairs) -> frozenset[int]:
     """Return the seeds of the trials whose added heartbeats have only replaced other messages."""
-    trials = heartbeats.orient(Direction.RISE)
+    trials = heartbeats.trials
     saved = {it.seed: it.before - it.now for it in others.trials}
     rises = [it.now - it.before for it in trials]
     marks = mark_replacements(rises, [saved[it.seed] for it in trials])

@@ -47,7 +47,9 @@ def test_a_repeated_announcement_is_named(tmp_path, monkeypatch, capsys):
 def test_a_quorum_of_half_the_nodes_is_named_and_not_offered_for_acceptance(tmp_path, monkeypatch, capsys):
     regress = SmallGate(tmp_path, monkeypatch, capsys, ["under partition:halves,for=40ms n=6"])
     regress(source=edits.RAFT, update=True)
-    code, said = regress(source=f"{edits.RAFT}\n    def is_majority(self, others): return others + 1 >= self.n // 2\n")
+    # In the first election, such a quorum would violate safety, which says more
+    too_small = "def is_majority(self, others): return others + self.was_led >= self.n // 2"
+    code, said = regress(source=f"{edits.RAFT}\n    {too_small}\n")
     assert (code, "3 of 6 nodes elect a leader without a majority" in said, "--because" in said) == (1, True, False)
     code, said = regress(*edits.MORE_HEARTBEATS, source=edits.RAFT)
     assert (code, "majority" in said, "--because" in said) == (1, False, True)

@@ -28,6 +28,8 @@ WAITS_FOR_TWO = """
             self.elect(max(self.heard))
 """
 HANDS_OVER = """
+    record = Hello
+
     def on_start(self):
         if self.id > max(self.ports):
             self.elect(self.id, 1)
@@ -66,5 +68,7 @@ def test_a_step_shows_its_effects_in_their_order(tmp_path):
 
 
 def test_a_repeated_announcement_is_no_disagreement(tmp_path):
-    said = verify(tmp_path, leader.SOURCE.replace(*leader.REPEATS), "-n", "2", code=1)
+    said = verify(
+        tmp_path, leader.SOURCE.replace(*leader.REPEATS), "-n", "2", "--hunt", "1", "--timelines", "1", code=1
+    )
     assert "all nodes agree on a leader, but messages never stop (mostly Won)" in said.splitlines()[-1]
