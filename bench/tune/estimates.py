@@ -81,6 +81,7 @@ class Candidate(msgspec.Struct, frozen=True, kw_only=True):
     causes: Mapping[str, Rate]  # by `Cause`, and `STEADY`
     leaderless_s_per_day: Mapping[str, float]  # by `Cause`, `STEADY` and `CRASHES`
     expected_per_hour: float = 0.0  # elections from loss and jitter, even if none was seen
+    endless_message: str = ""  # as in a row, if such a message kept every crash trial from ending
 
     @property
     def rare(self) -> Rate:
@@ -123,7 +124,9 @@ def estimate(
     waits = [row.failover_s or row.observed_s or inf for row in counted]
     causes[STEADY] = Rate(*rate_per_hour(counts, times))
     total = sum(causes.values(), Rate())
+    endless = [row.endless_message for row in crashes]
     return Candidate(
+        endless_message=endless[0] if endless and all(endless) else "",
         timeout_s=timeout_s,
         heartbeat_s=heartbeat_s,
         crashes=len(counted),

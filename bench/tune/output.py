@@ -72,7 +72,7 @@ def list_answer(experiment: Experiment, found: Candidate | None) -> list[str]:
 
 def _describe_outcome(options: TuneOptions, candidate: Candidate) -> str:
     if not candidate.is_stable:
-        return "no stable leader"
+        return "endless messages" if candidate.endless_message else "no stable leader"
     elections = "none seen"
     if candidate.spurious_per_hour:
         elections = options.format_rate(candidate.spurious_per_hour)
