@@ -93,3 +93,9 @@ def test_the_default_stays_unless_a_timeout_gains_clearly(leaderless, expected):
 
 def test_a_timeout_without_a_failover_is_not_recommended():
     assert choose([candidate(1, 0, failover=inf)], 100) is None
+
+
+def test_a_message_that_never_stops_is_named_if_every_trial_has_it():
+    endless = make_trial(0, failover_s=None, endless_message="Invite")
+    assert check_simulated(estimate(1, 0.1, [endless], []), 1).reason.startswith("Invite, which never stops")
+    assert not estimate(1, 0.1, [endless, make_trial(1, failover_s=1.0)], []).endless_message
