@@ -4,8 +4,8 @@ from collections.abc import Collection, Mapping, Sequence
 
 from bench.regress.exact_cases import Increase
 from bench.regress.sampled.cases import SampledCase
-from bench.regress.sampled.mean_comparison import MeanChange, compare_means
-from bench.regress.sampled.paired_comparison import NAMED_Z_SCORE, Direction
+from bench.regress.sampled.mean_comparison import ROUNDING, MeanChange, compare_means
+from bench.regress.sampled.paired_comparison import Direction
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import (
     HEARTBEAT_MEASURES,
@@ -62,7 +62,7 @@ def find_increase(
     if not kinds:
         return None
     largest = max(kinds, key=lambda change: (is_message_type(change.kind), change.rise))
-    risen = {it.kind for it in compare_means(before, now) if it.z_score > NAMED_Z_SCORE}
+    risen = {it.kind for it in compare_means(before, now) if it.rise > it.error}
     first = largest.kind.partition(" after ")[0]
     kind, cause = trace_to_root(first, before.counts, now.counts, risen)
     old, new = (sample.counts.get(kind, Mean()).mean for sample in (before, now))
@@ -75,7 +75,7 @@ def trace_to_root(
     """Follow a rise from the replies to what they answer; return a message type and its cause.
 
     If a shorter timer repeats more requests, the replies rise as much, but are not to blame.
-    `risen` has the types whose rise is more than noise.
+    `risen` has the types that rose by more than their standard error.
     """
 
     def rise(count: str) -> float:
@@ -87,7 +87,7 @@ def trace_to_root(
         if not requests:
             return rise(cause) > 0
         # Not every request gets a reply, but each of the added ones may
-        if cause in risen and rise(cause) > rise(replies) / 2:
+        if cause in risen and rise(cause) >= rise(replies) - ROUNDING:
             return True
         due = before.get(replies, Mean()).mean * rise(cause) / requests
         return due > rise(replies) / 2

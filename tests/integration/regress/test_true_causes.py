@@ -55,12 +55,12 @@ def test_a_quorum_of_half_the_nodes_is_named_and_not_offered_for_acceptance(tmp_
     assert (code, "majority" in said, "--because" in said) == (1, False, True)
 
 
-@pytest.mark.parametrize(("asks", "blamed"), [(Mean(4, 0), "Ask"), (Mean(3.1, 1.4), "Vote")])
+@pytest.mark.parametrize(("asks", "blamed"), [(Mean(4, 0), "Ask"), (Mean(3.6, 1.73), "Vote")])
 def test_replies_are_not_blamed_for_added_requests(asks, blamed):
     def make_sample(ask, vote):
         return CountSample(20, {"Ask": ask, "Ask after a time-out": ask, "Vote": vote, "Vote after Ask": vote})
 
-    before, now = make_sample(Mean(3, 1.4), Mean(1, 0)), make_sample(asks, Mean(2, 0))
+    before, now = make_sample(Mean(3, 1.73), Mean(1, 0)), make_sample(asks, Mean(2, 0))
     assert find_increase(Measure.MESSAGES, [MeanChange("Vote", 1, 2)], before, now).kind == blamed
 
 
