@@ -212,3 +212,12 @@ def test_a_budget_is_checked_up_to_eight_nodes(regress):
     code, said = regress(max_messages="10 n^2", verbose=True)
     assert (code, "within budget all random n=8" in said) == (0, True), said
     assert regress(max_messages="n")[0] == 1
+
+
+def test_the_output_has_no_empty_table_and_no_type_that_is_never_sent(regress):
+    regress.only("leader-crash", 3)
+    renames = ('"ask"', '"request"', '"vote"', '"grant"')
+    code, said = regress(*renames, adapter=edit(ADAPTER, *renames), verbose=True)
+    (note,) = (line for line in said.splitlines() if line.startswith("renamed messages"))
+    assert (code, sorted(note.partition(": ")[2].split(", "))) == (0, ["Grant with Vote", "Request with Ask"])
+    assert "messages grow like" not in said
