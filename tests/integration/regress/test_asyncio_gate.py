@@ -216,8 +216,8 @@ def test_a_budget_is_checked_up_to_eight_nodes(regress):
 
 def test_the_output_has_no_empty_table_and_no_type_that_is_never_sent(regress):
     regress.only("leader-crash", 3)
-    renames = ('"ask"', '"request"', '"vote"', '"grant"')
+    renames = ('"ask"', '"bid"', '"vote"', '"okay"')  # as long, so that the bytes stay
     code, said = regress(*renames, adapter=edit(ADAPTER, *renames), verbose=True)
     (note,) = (line for line in said.splitlines() if line.startswith("renamed messages"))
-    assert (code, sorted(note.partition(": ")[2].split(", "))) == (0, ["Grant with Vote", "Request with Ask"])
+    assert (code, sorted(note.partition(": ")[2].split(", "))) == (0, ["Bid with Ask", "Okay with Vote"])
     assert "messages grow like" not in said
