@@ -17,12 +17,12 @@ from bench.regress.measurements import (
     Trials,
     WorstMeasurement,
 )
-from bench.regress.root_cause import explain_rise
+from bench.regress.root_cause import explain_rise, find_minority_leader
 from bench.regress.sampled.cases import list_periodic_kinds
 from bench.regress.sampled.defects import describe_defect, find_rerun
 from bench.regress.sampled.mean_comparison import format_percent_change
 from bench.regress.sampled.message_attribution import SAFETY_VIOLATION
-from bench.regress.sampled.new_samples import LeftOut, could_all_fail, describe_limits
+from bench.regress.sampled.new_samples import LeftOut, could_all_fail, explain_failure
 from bench.regress.sampled.paired_comparison import Direction
 from bench.regress.sampled.samples import Measure
 from bench.regress.sampled.traffic import count_shown
@@ -295,11 +295,15 @@ def _make_count(compared: Comparison, remark: str | None) -> Count:
 def _describe_move(compared: Comparison, is_slower: bool) -> Move:
     """Describe what has risen, or else what has fallen, if that is an improvement."""
     together = compared.find_group()
+    # Such a leader adds heartbeats, and saves the elections that used to fail
+    moves = [*compared.describe(Direction.RISE), *compared.describe(Direction.FALL)]
+    if moves and (bug := find_minority_leader(compared.case)):
+        return Move([bug, *moves], is_rise=True, has_bug=True)
     if rises := compared.select(Direction.RISE):
         measure = next(iter(rises))  # the first explains the others
         reasons = compared.describe(Direction.RISE)
         if measure == Measure.FAILED and _never_ends(compared):
-            reasons[0] += f": {describe_limits(compared.case.scenario(0))}"
+            reasons[0] += f": {explain_failure(compared.case)}"
         return Move(
             reasons,
             is_rise=True,
