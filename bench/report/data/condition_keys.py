@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from bench.report.data.condition_columns import USUAL_CONDITIONS, read_conditions
-from bench.report.data.grouping import has_heartbeats, mark_delayed, mark_measured
+from bench.report.data.grouping import has_heartbeats, mark_delayed, mark_measured, number_distinct
 from bench.run_options import CONDITION_OPTIONS
 from bench.trial.failure_detector import normalize_detector
 from bench.trial.faults.spec import name_cell_fault
@@ -93,11 +93,11 @@ def make_keys(trials: pd.DataFrame, options: pd.DataFrame) -> "pd.Series[Any]":
     """Return the `ConditionKey` of each trial, with those of its `options` that are not empty."""
     parts = trials[["fault_spec", "cut_shape"]].assign(beats=has_heartbeats(trials)).join(options)
     # A run can have millions of trials, so equal ones share their key
-    numbers = parts.groupby([*parts], sort=False).ngroup()
+    numbers, distinct = number_distinct(parts, parts.columns)
     keys = []
-    for text, shape, beats, *values in parts[~numbers.duplicated()].itertuples(index=False):
+    for text, shape, beats, *values in distinct:
         fault = name_cell_fault(text, shape)
         named = zip(options.columns, values, strict=True)
         given = tuple((name, value) for name, value in named if value)
         keys.append(ConditionKey(fault, beats, bool(shape), given))
-    return numbers.map(pd.Series(keys, dtype=object))
+    return pd.Series(keys, dtype=object).iloc[numbers].set_axis(trials.index)

@@ -55,6 +55,9 @@ UNREPORTED_COLUMNS = (
 )
 MIN_COMPACT_BYTES = 20_000_000  # of stored rows; smaller runs keep 64 bits
 
+# Some rows of a column. To make a Series of each took a tenth of the time to load a small run
+Chunk = pd.api.extensions.ExtensionArray
+
 
 class IrregularTableError(ElectionBenchError):
     """A table is missing, damaged or edited, and needs the tolerant reader."""
@@ -150,18 +153,18 @@ def make_frames(
     omitted = UNREPORTED_COLUMNS if compact else ()
     wanted = {name: kind for name, kind in TRIAL_COLUMNS.items() if name not in omitted}
     failure_rates = FailureRateTracker()
-    columns = defaultdict[str, list["pd.Series[Any]"]](list)
+    columns = defaultdict[str, list[Chunk]](list)
     leader_values = list[pd.DataFrame]()
     for chunk in _split(rows):
         leader_values.append(_tabulate_leader_values(chunk))
         _append_columns(columns, chunk, wanted, compact)
         reasons = [row.invalid_reason or "" for row in chunk]
-        columns["invalid_reason"].append(pd.Series(reasons, dtype="str"))
-        columns["broken"].append(pd.Series([row.is_broken for row in chunk], dtype=bool))
+        columns["invalid_reason"].append(pd.array(reasons, dtype="str"))
+        columns["broken"].append(pd.array([row.is_broken for row in chunk], dtype=bool))
         are_real = [isinstance(row, SystemTrial) for row in chunk]
-        columns["real"].append(pd.Series(are_real, dtype=bool))
+        columns["real"].append(pd.array(are_real, dtype=bool))
         untested = [isinstance(row, SystemTrial) and services.missing_effect(row) for row in chunk]
-        columns["untested"].append(pd.Series(untested, dtype=bool))
+        columns["untested"].append(pd.array(untested, dtype=bool))
         for row in chunk:
             failure_rates.note(row)
     trials = _join(columns)
@@ -189,7 +192,7 @@ def _split(rows: Iterable[Item]) -> Iterator[list[Item]]:
 
 
 def _append_columns(
-    columns: Mapping[str, list["pd.Series[Any]"]],
+    columns: Mapping[str, list[Chunk]],
     rows: Sequence[object],
     kinds: Mapping[str, Any],
     compact: bool,
@@ -207,10 +210,11 @@ def _append_columns(
             shared = dict[object, Any]()
             values = [shared.setdefault(value, value) for value in values]
         types = _TYPES_WITH_GAPS if None in values else _TYPES
-        column = pd.Series(values, dtype=types[kind])
+        column = pd.array(values, dtype=types[kind])
         # δ is printed with all its digits, so that it can be typed back
-        is_narrowed = compact and name != "delta_s"
-        columns[name].append(_narrow(column, kind) if is_narrowed else column)
+        if compact and name != "delta_s":
+            column = _narrow(pd.Series(column), kind).array
+        columns[name].append(column)
 
 
 def _narrow(column: "pd.Series[Any]", kind: type) -> "pd.Series[Any]":
@@ -222,12 +226,11 @@ def _narrow(column: "pd.Series[Any]", kind: type) -> "pd.Series[Any]":
     return column
 
 
-def _join(columns: dict[str, list["pd.Series[Any]"]]) -> pd.DataFrame:
+def _join(columns: dict[str, list[Chunk]]) -> pd.DataFrame:
     """Move the chunks out of `columns` into one frame."""
     joined = {}
     for name in list(columns):
         chunks = columns.pop(name)
         # Concatenating single chunks would take a tenth of the time to load a small run
-        column = chunks[0] if len(chunks) == 1 else pd.concat(chunks, ignore_index=True)
-        joined[name] = column.array  # without its index, which pandas would align with the others
+        joined[name] = chunks[0] if len(chunks) == 1 else pd.concat(map(pd.Series, chunks)).array
     return pd.DataFrame(joined)

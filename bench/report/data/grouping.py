@@ -4,7 +4,7 @@ The trials of a cell have the same algorithm, parameters, n and conditions, so t
 may stand for them.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
@@ -48,8 +48,25 @@ def group_trials(trials: pd.DataFrame, keys: list[str] = CELL_COLUMNS) -> dict[A
     return dict(sorted(groups.items(), key=lambda group: group[1][0]))
 
 
+def read_tuples(trials: pd.DataFrame, columns: Iterable[str]) -> Iterator[tuple[Any, ...]]:
+    """Return the values that each trial has in some columns.
+
+    `trials[columns].itertuples()` returns the same, but takes several times as long to start.
+    """
+    return zip(*(trials[column].tolist() for column in columns), strict=True)
+
+
+def number_distinct(
+    trials: pd.DataFrame, columns: Iterable[str]
+) -> tuple[Values, list[tuple[Any, ...]]]:
+    """Return each trial's index among the distinct values of some columns, and those values."""
+    distinct = dict[tuple[Any, ...], int]()
+    numbers = (distinct.setdefault(row, len(distinct)) for row in read_tuples(trials, columns))
+    return np.fromiter(numbers, int), list(distinct)
+
+
 def find_cells(trials: pd.DataFrame) -> set[CellKey]:
-    return set(map(CellKey, *(trials[column].tolist() for column in CELL_COLUMNS)))
+    return set(map(CellKey._make, read_tuples(trials, CELL_COLUMNS)))
 
 
 def pick(rows: pd.DataFrame, **values: Any) -> pd.DataFrame:
@@ -199,6 +216,8 @@ def mark_virtual(trials: pd.DataFrame) -> "pd.Series[bool]":
 
 def mark_both_clocks(trials: pd.DataFrame, groups: Any) -> "pd.Series[bool]":
     """Mark the trials that have a clock, and whose group also has trials on the other."""
+    if len(set(trials["option_clock"].unique()) - {""}) < 2:  # as in most runs
+        return pd.Series(False, trials.index)
     clocks = trials["option_clock"].mask(trials["option_clock"] == "")
     return clocks.notna() & (clocks.groupby(groups).transform("nunique") > 1)
 
@@ -224,12 +243,10 @@ def name_variants(
     parts: pd.DataFrame, make: Callable[..., Variant] = Variant
 ) -> "tuple[pd.Series[str], dict[str, Variant]]":
     """Return the name of each row, and the variant that `make` builds from its `parts`."""
-    groups = parts.groupby([*parts], sort=False).ngroup()
-    firsts = parts[~groups.duplicated()]
-    made = [make(*row) for row in firsts.itertuples(index=False, name=None)]
-    by_number = dict(enumerate(it.name for it in made))
-    names = groups.map(by_number).astype("str")
-    return names, {it.name: it for it in made}
+    numbers, distinct = number_distinct(parts, parts.columns)
+    made = [make(*row) for row in distinct]
+    names = pd.Series([it.name for it in made], dtype="str").iloc[numbers]
+    return names.set_axis(parts.index), {it.name: it for it in made}
 
 
 def needs_quorum(name: str) -> bool:

@@ -8,6 +8,7 @@ from functools import cache
 
 import pandas as pd
 
+from bench.report.data.grouping import read_tuples
 from bench.runs.option_keys import Defaults, find_same_algorithms, name_parameters, normalize_option
 from bench.runs.storage.manifest import Manifest
 from bench.trial.faults.spec import read_fault
@@ -27,7 +28,7 @@ def unify_spellings(trials: pd.DataFrame, manifest: Manifest) -> None:
     same = find_same_algorithms([manifest])
     _replace(trials, ["algorithm"], {(name,): first for name, first in same.items()})
     for columns in _list_columns():
-        keys = _list_keys(trials[columns], manifest, manifest.defaults)
+        keys = _list_keys(trials, columns, manifest, manifest.defaults)
         ranked = sorted(keys, key=lambda texts: _rank_spelling(columns[0], texts[0]))
         _replace(trials, columns, _choose_spellings(keys, {it: keys[it] for it in ranked}))
 
@@ -45,8 +46,8 @@ def adopt_spellings(
     """
     with_delta = [["option_detector", "option_delta"], ["parameters", "algorithm", "option_delta"]]
     for columns in (*_list_columns(), *with_delta):
-        ours = _list_keys(trials[columns], manifests[0], of_users)
-        theirs = _list_keys(model[columns], manifests[1], of_users)
+        ours = _list_keys(trials, columns, manifests[0], of_users)
+        theirs = _list_keys(model, columns, manifests[1], of_users)
         # A spelling that both runs have is paired already
         missed = {texts: key for texts, key in ours.items() if texts not in theirs}
         _replace(trials, columns, _choose_spellings(missed, theirs))
@@ -62,12 +63,14 @@ def _list_columns() -> list[list[str]]:
     return [*([column] for column in TYPED_COLUMNS), ["parameters", "algorithm"]]
 
 
-def _list_keys(table: pd.DataFrame, manifest: Manifest, of_users: Defaults) -> Keys:
-    """Return the key of each distinct row, whose first column holds typed text."""
-    column = table.columns[0]
+def _list_keys(
+    trials: pd.DataFrame, columns: list[str], manifest: Manifest, of_users: Defaults
+) -> Keys:
+    """Return the key of each distinct value of some columns, of which the first is typed text."""
+    column = columns[0]
     keys: Keys = {}
-    for texts in table.drop_duplicates().itertuples(index=False, name=None):
-        row = dict(zip(table.columns, texts, strict=True))
+    for texts in dict.fromkeys(read_tuples(trials, columns)):
+        row = dict(zip(columns, texts, strict=True))
         delta = row.get("option_delta", "auto")
         if column == "parameters":
             key = name_parameters(row["algorithm"], row[column], of_users, delta)
@@ -100,6 +103,5 @@ def _replace(trials: pd.DataFrame, columns: list[str], spellings: Mapping[Texts,
     # Most runs have nothing to replace, and may have millions of rows
     if all(texts[0] == text for texts, text in spellings.items()):
         return
-    rows = trials[columns].itertuples(index=False, name=None)
-    texts = [spellings.get(row, row[0]) for row in rows]
+    texts = [spellings.get(row, row[0]) for row in read_tuples(trials, columns)]
     trials[columns[0]] = pd.Series(texts, trials.index, dtype="str")

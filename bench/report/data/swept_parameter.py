@@ -5,6 +5,7 @@ from functools import cache
 
 import pandas as pd
 
+from bench.report.data.grouping import number_distinct
 from bench.trial.failure_detector import read_detector_parameters
 from bench.trial.network.latency import seconds
 from bench.trial.parameter_units import split_parameters
@@ -34,17 +35,16 @@ def _parse_numbers(
 
 def _tabulate_settings(trials: pd.DataFrame) -> pd.DataFrame:
     """Return the parameters of each trial and those of its heartbeat detector, by name."""
-    texts = trials[["parameters", "detector"]]
-    groups = texts.groupby([*texts], sort=False).ngroup()
+    numbers, texts = number_distinct(trials, ["parameters", "detector"])
     distinct = []
-    for parameters, detector in texts[~groups.duplicated()].itertuples(index=False, name=None):
+    for parameters, detector in texts:
         timing = read_detector_parameters(detector.partition(":")[2])
         of_detector = {f"detector {name}": text for name, text in timing.items()}
         distinct.append(split_parameters(parameters) | of_detector)
     table = pd.DataFrame(distinct)
     # Most runs have nothing to tell apart, and may have millions of rows
     varying = table.loc[:, table.nunique(dropna=False) > 1]
-    return varying.iloc[groups.to_numpy()].set_axis(trials.index)
+    return varying.iloc[numbers].set_axis(trials.index)
 
 
 def _is_numeric(texts: "pd.Series[str]") -> bool:

@@ -283,7 +283,7 @@ def list_cells(results: Results, measure: Measure, statistic: Statistic) -> dict
         cells = list_cells(results.whole, measure, statistic)
         return {key: cells[key] for key in results.cell_rows}
     table = results.tabulate(measure, statistic)
-    rows = {key: row for key, *row in table.itertuples(name=None)}
+    rows = dict(zip(table.index, table.to_numpy(object).tolist(), strict=True))
     behaviours = _list_behaviours(results).items()
     return {key: it.make_cell(measure, statistic, rows.get(key, ())) for key, it in behaviours}
 

@@ -232,7 +232,7 @@ def list_endings(results: Results) -> dict[CellKey, Ending]:
     valid = results.valid
     counted = {name: marks.to_numpy(bool) for name, marks in _mark_counted(valid).items()}
     has_symptom = {it: mark_symptoms(valid, it).to_numpy() for it in Symptom}
-    is_early = {it: mark_early(valid, it).to_numpy() for it in Symptom}
+    is_early = cache(lambda symptom: mark_early(valid, symptom).to_numpy())
     has_two = mark_symptoms(valid, *TWO_LEADERS).to_numpy()
     is_lasting = (mark_lasting(valid) & ~valid["real"]).to_numpy()
     is_wrong = _mark_wrong(valid).to_numpy()
@@ -250,7 +250,7 @@ def list_endings(results: Results) -> dict[CellKey, Ending]:
             *_measure_lengths(lengths.get(symptom, downtimes)[rows]),
             lasting=int(is_lasting[rows].sum()),
             most_elections=spurious[rows].max(),
-            early=int(is_early[symptom][rows].sum()),
+            early=int(is_early(symptom)[rows].sum()),
         )
 
     endings = {}
