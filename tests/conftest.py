@@ -179,7 +179,12 @@ def small_bench(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A small, seeded run like that of `make bench`. Copy it before you write to it."""
     from tests.helpers.small_bench import write_small_bench
 
-    return write_small_bench(tmp_path_factory.mktemp("small_bench") / "run")
+    # Another worker of pytest-xdist may have written it already
+    for mark in tmp_path_factory.getbasetemp().parent.glob("popen-gw*/small_bench0/written"):
+        return mark.with_name("run")
+    run = write_small_bench(tmp_path_factory.mktemp("small_bench") / "run")
+    run.with_name("written").touch()
+    return run
 
 
 @pytest.fixture
@@ -194,3 +199,9 @@ def few_figures(monkeypatch: pytest.MonkeyPatch) -> None:
 def no_figures(monkeypatch: pytest.MonkeyPatch) -> None:
     """Draw no figure, for tests that read the page's text: figures take most of the time."""
     monkeypatch.setattr("bench.report.plots.render.FIGURES", [])
+
+
+@pytest.fixture
+def no_events(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Store the events only of trials that went wrong, for tests that read the rows: a log costs several trials."""
+    monkeypatch.setattr("bench.runs.plan.trial_numbering.Schedule.choose_traced", lambda _: frozenset())

@@ -16,6 +16,7 @@ from tests import ROOT
 from tests.helpers.in_process import refusal, succeed
 from tests.helpers.stored_runs import copy_as_unedited, cut_off
 
+pytestmark = pytest.mark.usefixtures("no_events")
 CRASH = {"engine": "simulate", "algorithms": "bully,raft", "nodes": "5", "faults": "leader-crash", "trials": "10"}
 # The example of `formats.md`, as 0.11.0 ran it with these flags
 RELEASE = ROOT / "tests" / "stored_runs" / "profile-0.11.0"

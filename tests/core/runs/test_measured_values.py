@@ -12,6 +12,7 @@ from bench import api
 from bench.report.table.caveats import describe_measured_values
 from bench.runs.options.settings import choose_settings
 
+pytestmark = pytest.mark.usefixtures("no_events")
 CRASH = {"nodes": "5", "faults": "leader-crash", "engine": "simulate"}
 MEASURED_RAFT = {"pre_vote": "on", "check_quorum": "on", "heartbeat": "1"}
 
@@ -60,6 +61,7 @@ def test_a_subclass_inherits_them_unless_it_has_its_own(body, after, expected, t
     assert list_parameters(write_raft(tmp_path, body, after)) == [expected]
 
 
+@pytest.mark.usefixtures("with_workers")
 def test_a_value_that_a_program_assigns_to_its_class_wins(tmp_path, monkeypatch):
     (tmp_path / "assigned_raft.py").write_text("from election_bench import Raft\n\n\nclass Mine(Raft):\n    pass\n")
     monkeypatch.syspath_prepend(tmp_path)

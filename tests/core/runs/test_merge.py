@@ -7,7 +7,6 @@ import pytest
 
 from bench import api
 from bench.errors import BadInputError
-from bench.runs.engine_registry import get_engine
 from bench.runs.merge import store_joined
 from bench.runs.options.stored_settings import settings_of
 from bench.runs.plan.trial_numbering import Schedule
@@ -19,10 +18,8 @@ def parts(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
     """Two jobs that each ran a part."""
     home = tmp_path_factory.mktemp("parts")
     shared = {"nodes": [4, 3], "faults": "none", "engine": "simulate", "trials": 2}
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(get_engine("simulate"), "spread", map)  # no worker is worth its start
-        api.run(profile="pipes", out=home / "a", algorithms="ring,bully", seed=1, **shared)
-        api.run(profile="pipes", out=home / "b", algorithms="ring", seed=2, **shared)
+    api.run(profile="pipes", out=home / "a", algorithms="ring,bully", seed=1, **shared)
+    api.run(profile="pipes", out=home / "b", algorithms="ring", seed=2, **shared)
     return [home / "a", home / "b"]
 
 

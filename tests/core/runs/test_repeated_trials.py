@@ -6,7 +6,6 @@ import shutil
 import pytest
 
 from bench.errors import ElectionBenchWarning
-from bench.runs.engine_registry import get_engine
 from bench.runs.merge import join_runs, store_joined
 from bench.runs.options.settings import make_settings
 from bench.runs.start_or_resume import resume_run, start_run
@@ -34,9 +33,7 @@ def merge(folder, *parts):
 
 
 def finish(run):
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(get_engine("simulate"), "spread", map)  # no worker is worth its start
-        rows = [row for _, row in sweep(run, run.manifest.settings, begin=lambda _: None)]
+    rows = [row for _, row in sweep(run, run.manifest.settings, begin=lambda _: None)]
     run.close()
     return rows
 

@@ -186,6 +186,7 @@ def test_a_leader_crash_is_simulated_with_one_epoch() -> None:
         assert row.leaderless_s > 0
 
 
+@pytest.mark.usefixtures("with_workers")
 def test_only_longer_runs_start_workers(monkeypatch: pytest.MonkeyPatch) -> None:
     class WorkerStartsError(Exception):
         pass

@@ -16,7 +16,7 @@ from bench.runs.options.settings import choose_settings
 from tests.helpers.written_reports import CRASH, say
 from tests.helpers.written_runs import FAILED, run_of, served, trials
 
-pytestmark = pytest.mark.usefixtures("no_figures")
+pytestmark = pytest.mark.usefixtures("no_figures", "no_events")
 IDLE = {"fault": "none:for=2s", "idle_messages_s": 100.0}
 
 

@@ -1,0 +1,29 @@
+"""Let the runs of these tests simulate in the test's own process."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from bench.engines.simulate import engine
+from bench.engines.simulate.engine import should_run_inline
+from bench.trial import handlers_apart
+from bench.trial.loader.origin import origins
+
+
+@pytest.fixture(scope="package", autouse=True)
+def no_workers() -> Iterator[None]:
+    """Start no worker for a simulation or for a user's handlers: that took longer than most runs.
+
+    Commands in a process of their own, and the tests of `tests/integration`, have their workers.
+    """
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(engine, "should_run_inline", lambda _: True)
+        patch.setattr(handlers_apart, "origins", {})
+        yield
+
+
+@pytest.fixture
+def with_workers(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Start workers as a user's run does, for tests of what has to reach them."""
+    monkeypatch.setattr(engine, "should_run_inline", should_run_inline)
+    monkeypatch.setattr(handlers_apart, "origins", origins)
