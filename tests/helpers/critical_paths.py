@@ -9,12 +9,12 @@ from bench.runs.plan.trial_numbering import Schedule
 USUAL = {"engine": "simulate", "nodes": 5, "faults": "none", "trials": 1, "latency": "20ms", "delta": "50ms"}
 
 
-def play_all(algorithms, **options):
-    """Yield the row and the log of each trial. An option that is None is left out."""
+def play_all(algorithms, only=slice(None), **options):
+    """Yield the row and the log of each trial, or `only` of some. An option that is None is left out."""
     given = {name: value for name, value in (USUAL | options).items() if value is not None}
     settings = choose_settings(given | {"algorithms": algorithms}, "pipes")
     engine = get_engine(settings.engine)
-    for planned in Schedule(settings, {}):
+    for planned in list(Schedule(settings, {}))[only]:
         yield engine.describe(planned.scenario, *engine.play(planned.scenario))
 
 

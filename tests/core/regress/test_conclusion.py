@@ -9,6 +9,7 @@ import pytest
 
 from bench._support.escaping import escape_markdown
 from bench.errors import BadInputError
+from bench.regress import complexity_limits, worst_cases
 from bench.regress.main import run_and_judge
 from bench.trial.resolve import refresh
 from tests.helpers.gate import LCR, SmallGate
@@ -73,7 +74,9 @@ def test_the_reason_of_an_update_is_no_count():
 @pytest.mark.parametrize(
     ("source", "words"), [(LCR.replace(BID, f"{BID}; {BID}; {BID}"), ()), (TWICE, ("--max-messages", "n"))]
 )
-def test_a_failure_outweighs_an_algorithm_that_the_baseline_lacks(source, words):
+def test_a_failure_outweighs_an_algorithm_that_the_baseline_lacks(source, words, monkeypatch):
+    for module in (complexity_limits, worst_cases):
+        monkeypatch.setattr(module, "SCALING_SIZES", (4,))  # which exceeds the budget already
     edit(source)
     outputs = regress("-a", "other.py,mine.py", *words)
     assert (outputs.code, "record its counts with" in outputs.terminal) == (1, True)

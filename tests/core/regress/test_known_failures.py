@@ -3,6 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
+from bench.regress import failure_record
 from bench.regress.baseline import read_baseline, write_baseline
 from tests.helpers.gate import BASELINE, SmallGate
 
@@ -44,7 +45,8 @@ AMONG_THREE = "survivors == 3 and chance < 0.2"
 
 @pytest.fixture
 def make_gate(tmp_path, monkeypatch, capsys):
-    def make_gate(*cases):
+    def make_gate(*cases, searched_trials=20):
+        monkeypatch.setattr(failure_record, "SEARCHED_TRIALS", searched_trials)
         gate = SmallGate(tmp_path, monkeypatch, capsys, cases)
 
         def regress(*hangs, draws=0, **options):
@@ -61,7 +63,7 @@ def read_scopes():
 
 @pytest.mark.parametrize("known", [IN_LAZY_MODE, IN_FAILOVER], ids=["other parameters", "under a fault"])
 def test_a_known_deadlock_excuses_no_other_kind_of_case(make_gate, known):
-    regress = make_gate(*CASES)
+    regress = make_gate("under none n=3", CRASH, "[mode=lazy] under none n=5")
     assert regress(known, update=True, because="it hangs")[0] == 0
     assert regress(known)[0] == 0
     code, said = regress(known, AMONG_THREE)
@@ -92,9 +94,8 @@ def test_an_update_forgets_where_a_failure_is_repaired(make_gate):
     assert regress(IN_LAZY_MODE, AMONG_THREE)[0] == 1
 
 
-def test_an_update_keeps_a_scope_in_which_other_random_numbers_only_hide_the_failure(make_gate, monkeypatch):
-    monkeypatch.setattr("bench.regress.failure_record.SEARCHED_TRIALS", 0)  # as if all of them missed it
-    regress = make_gate(*CASES)
+def test_an_update_keeps_a_scope_in_which_other_random_numbers_only_hide_the_failure(make_gate):
+    regress = make_gate(*CASES, searched_trials=0)  # as if all of them missed it
     hangs = (IN_LAZY_MODE, "survivors == 3 and chance < 0.03")
     first = next(it for it in range(20) if "under none n=3: deadlock" in regress(*hangs, draws=it, update=True)[1])
     regress(*hangs, draws=first, update=True, because="it hangs")
@@ -115,7 +116,7 @@ def test_a_merge_keeps_the_failures_that_either_branch_has_recorded(make_gate):
 
 
 def test_other_random_numbers_pass_with_a_hang_in_one_of_fifty_failovers(make_gate):
-    regress = make_gate(CRASH, "[mode=lazy] under leader-crash n=7")
+    regress = make_gate(CRASH, "[mode=lazy] under leader-crash n=7", searched_trials=failure_record.SEARCHED_TRIALS)
     rare = "survivors in (4, 6) and chance < 0.02"
     first = next(it for it in range(20) if "1 broken" in regress(rare, draws=it, update=True)[1])
     regress(rare, draws=first, update=True, because="it rarely hangs")

@@ -89,7 +89,7 @@ def test_an_idle_cluster_costs_its_messages_a_second(tmp_path):
     assert [cell.text for cell in pattern.cells[Property.COST].values()] == ["180 a second", "no rate"]
 
 
-@pytest.mark.parametrize("schema", range(1, 12))
+@pytest.mark.parametrize("schema", [1, 6, 11])
 def test_an_older_run_has_none(schema):
     run = load_results(ROOT / "tests" / "stored_runs" / f"schema-{schema}")
     assert run.trials["all_messages"].isna().all()

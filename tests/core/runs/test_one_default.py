@@ -18,6 +18,7 @@ from bench.runs.storage.reader import read_manifest, read_rows
 from tests import ROOT
 from tests.helpers.in_process import refusal, succeed
 
+pytestmark = pytest.mark.usefixtures("no_events")
 CRASH = {"nodes": "5", "faults": "leader-crash", "engine": "simulate"}
 RELEASE = ROOT / "tests" / "stored_runs" / "schema-10"  # a run of 0.10.0 without a profile
 OVERVIEW = ROOT / "tests" / "stored_runs" / "overview-0.10.0"  # the same without -n and -f
@@ -112,9 +113,11 @@ def test_a_printed_command_repeats_its_election(algorithm, tmp_path):
 
 
 def interrupt(stored, out):
-    """Return a copy of a run that has only half of its rows."""
-    lines = (shutil.copytree(stored, out) / "trials.csv").read_bytes().splitlines(keepends=True)
-    (out / "trials.csv").write_bytes(b"".join(lines[: len(lines) // 2]))
+    """Return a copy of a run without the second half of its trials, except the few that take long."""
+    head, *lines = (shutil.copytree(stored, out) / "trials.csv").read_bytes().splitlines(keepends=True)
+    rows = zip(read_rows(stored), lines, strict=True)
+    kept = [line for row, line in rows if row.trial < len(lines) // 2 or row.sent > 5000]
+    (out / "trials.csv").write_bytes(b"".join([head, *kept]))
     return out
 
 

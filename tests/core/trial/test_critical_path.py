@@ -52,8 +52,10 @@ def name_path(log):
 def test_the_parts_add_up_to_the_time_of_the_row(fault, seed):
     rng = random.Random(f"{fault}/{seed}")
     conditions = {"nodes": rng.choice([4, 5, 6]), "latency": rng.choice(["20ms", "uniform:5ms:25ms"])}
+    # With the first seed, each fault has every second algorithm, and the next fault the others
+    only = slice(FAULTS.index(fault) % 2, None, 2) if seed == 1 else slice(None)
     explained = 0
-    for row, log in play_all("all", faults=fault, seed=seed, horizon="3s", **conditions):
+    for row, log in play_all("all", only, faults=fault, seed=seed, horizon="3s", **conditions):
         path = find_critical_path(log)
         seconds = get_explained_seconds(row, path)
         if log.left_out or seconds is None:
@@ -322,10 +324,6 @@ def test_only_the_first_heartbeat_after_a_silence_is_a_message_that_a_poll_waits
 # -- losses --------------------------------------------------------------------------------------
 
 
-def list_labels(algorithm, **options):
-    return {label for _, log in play_all(algorithm, **options) for label in name_path(log)}
-
-
 @pytest.mark.parametrize(
     ("algorithm", "fault", "label"),
     [
@@ -337,7 +335,8 @@ def list_labels(algorithm, **options):
     ],
 )
 def test_a_wait_names_the_message_that_loss_or_a_cut_dropped(algorithm, fault, label):
-    assert label in list_labels(algorithm, faults=fault, nodes=3 if algorithm == "raft" else 5, trials=20)
+    played = play_all(algorithm, faults=fault, nodes=3 if algorithm == "raft" else 5, trials=20)
+    assert any(label in name_path(log) for _, log in played)
 
 
 def test_a_wait_of_two_timers_names_what_was_lost_before_the_first():

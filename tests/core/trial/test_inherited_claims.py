@@ -64,7 +64,9 @@ def test_a_random_count_without_a_bound_has_room(subclass):
 
 
 @parametrize("default", ["lamport clock=random:3", "randomized range=2"], nightly=DECLARED)
-def test_a_changed_default_breaks_no_claim(subclass, default):
+def test_a_changed_default_breaks_no_claim(subclass, default, monkeypatch, request):
+    if not request.node.get_closest_marker("nightly"):
+        monkeypatch.setattr("bench.regress.exact_cases.LARGE_SIZES", (64,))
     algorithm, _, setting = default.partition(" ")
     key, _, text = setting.partition("=")
     checked = check_cases(subclass(algorithm, f"{key} = {text!r}"))

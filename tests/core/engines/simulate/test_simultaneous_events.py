@@ -102,7 +102,7 @@ def reseed(scenario, seeds=SEEDS):
 
 @pytest.mark.parametrize("detector", ["perfect", "heartbeat:probe=all"])
 @pytest.mark.parametrize(
-    "fault", ["none", "leader-crash", "crash:all,for=9ms", "pause:leader,for=9ms", "churn:rate=90"]
+    "fault", ["none", "leader-crash", "crash:all,for=9ms", "pause:leader,for=9ms", "churn:rate=90,for=100ms"]
 )
 @pytest.mark.parametrize("algorithm", ["ring", "zookeeper_fle"])
 def test_a_recording_repeats_the_trial(algorithm, fault, detector):

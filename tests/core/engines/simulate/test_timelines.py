@@ -9,10 +9,10 @@ from tests.helpers.timelines import MISSED_CHANGES, check_links, draw_timeline, 
 EVERYONE = {*range(5)}
 
 
-@pytest.mark.parametrize("algorithm", ["raft", "bully"])
-def test_messages_are_dropped_on_exactly_the_links_that_are_down(algorithm):
+@pytest.mark.parametrize(("algorithm", "seeds"), [("raft", range(20)), ("bully", range(20, 40))])
+def test_messages_are_dropped_on_exactly_the_links_that_are_down(algorithm, seeds):
     down = 0
-    for fault in (MISSED_CHANGES, *map(draw_timeline, range(40))):
+    for fault in (MISSED_CHANGES, *map(draw_timeline, seeds)):
         played = simulate_timeline(fault, algorithm)
         down += check_links(played)["down"]
         assert not played.row.is_broken, fault

@@ -143,13 +143,18 @@ def test_a_reference_without_common_conditions_says_so(tmp_path, other):
         (["raft", MINE, "bully"], None, ["Mine / Raft"]),
         ([MINE, "other.py:Other", "raft"], None, []),
         (["raft", MINE, "bully"], "bully", ["Raft / Bully", "Mine / Bully"]),
-        *(([MINE, "raft"], word, ["Raft / Mine"]) for word in ("mine.py", "./mine.py", MINE, "Mine", "mine")),
         (["ring", "chang_roberts"], "Chang–Roberts", ["Ring / Chang–Roberts"]),
         (["a.py:Mine", "b.py:Mine"], "Mine [b.py]", ["Mine [a.py] / Mine [b.py]"]),
     ],
 )
 def test_the_reference_is_typed_or_else_the_first_rival(tmp_path, names, reference, titles):
     assert list_titles(run_of(tmp_path / "run", *map(crashes, names)), reference) == titles
+
+
+def test_a_users_algorithm_is_the_reference_by_any_of_its_names(tmp_path):
+    run = run_of(tmp_path / "run", crashes(MINE), crashes("raft"))
+    for word in ("mine.py", "./mine.py", MINE, "Mine", "mine"):
+        assert list_titles(run, word) == ["Raft / Mine"], word
 
 
 def test_variants_meet_those_with_the_same_parameters(tmp_path):
