@@ -6,7 +6,9 @@ Nothing here depends on which profile it is.
 
 import os
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from copy import deepcopy
 from difflib import get_close_matches
+from functools import cache
 from pathlib import Path
 from typing import Annotated, Any, Final
 
@@ -82,6 +84,15 @@ def read_profile(name: str) -> dict[str, Any]:
 
     `name` is a built-in profile or a path.
     """
+    return parse_profile(name) if is_users_profile(name) else deepcopy(parse_built_in(name))
+
+
+@cache  # a run reads its profile and the default one several times
+def parse_built_in(name: str) -> dict[str, Any]:
+    return parse_profile(name)
+
+
+def parse_profile(name: str) -> dict[str, Any]:
     is_path = is_users_profile(name)
     path = Path(name) if is_path else PROFILES / f"{name}.toml"
     try:

@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dis import Instruction, get_instructions
-from functools import partial
+from functools import lru_cache, partial
 from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, NamedTuple
 
@@ -91,7 +91,7 @@ def find_imports(code: CodeType) -> dict[str, Any]:
     """Return what the import statements in a function bind, if their modules are loaded."""
     imported = {}
     module = value = None
-    for step in get_instructions(code):
+    for step in disassemble(code, code.co_linetable):
         if step.opname == "IMPORT_NAME":
             module = value = sys.modules.get(step.argval)
         elif step.opname == "IMPORT_FROM":
@@ -107,6 +107,12 @@ def list_variables(step: Instruction) -> tuple[str, ...]:
     return step.argval if isinstance(step.argval, tuple) else (step.argval,)
 
 
+@lru_cache(maxsize=1024)
+def disassemble(code: CodeType, _lines: bytes) -> list[Instruction]:
+    """List the instructions once for all classes that share them. Equal code may differ in lines."""
+    return list(get_instructions(code))
+
+
 def find_uses(
     function: FunctionType, code: CodeType, enclosing: Mapping[str, Any] | None = None
 ) -> Iterator[tuple[Any, str, int]]:
@@ -119,7 +125,7 @@ def find_uses(
     value = None
     name = ""
     line = code.co_firstlineno
-    for step in get_instructions(code):
+    for step in disassemble(code, code.co_linetable):
         if step.positions is not None:
             line = step.positions.lineno or line
         if step.opname in BETWEEN:

@@ -8,6 +8,7 @@ import stat
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from functools import lru_cache
 from importlib.machinery import all_suffixes
 from pathlib import Path
 from typing import NamedTuple
@@ -28,12 +29,20 @@ class Import(NamedTuple):
     words: list[str]
 
 
-def read_imports(file: Path) -> Iterator[Import]:
+def read_imports(file: Path) -> tuple[Import, ...]:
     """List the imports of a file, including those inside functions."""
     try:
-        tree = ast.parse(decode_text(file.read_bytes()))
+        return parse_imports(file.read_bytes())
     except (OSError, SyntaxError, ValueError, RecursionError):
-        return  # if the file is ever imported, that reports the error
+        return ()  # if the file is ever imported, that reports the error
+
+
+@lru_cache  # each class of a file asks for them
+def parse_imports(source: bytes) -> tuple[Import, ...]:
+    return tuple(walk_imports(ast.parse(decode_text(source))))
+
+
+def walk_imports(tree: ast.AST) -> Iterator[Import]:
     for node in ast.walk(tree):
         match node:
             case ast.Import():

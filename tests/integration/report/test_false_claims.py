@@ -22,7 +22,6 @@ from bench.report.data.results import Results
 from bench.report.table.findings import Finding
 from bench.report.text.terminal_summary import summary_table
 from bench.report.text.text_blocks import list_blocks
-from bench.runs.engine_registry import get_engine
 from bench.trial.faults.parser import parse_joined
 from bench.trial.scenario import Scenario
 from tests.helpers.fake_runs import row_of
@@ -65,7 +64,7 @@ def town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Results]:
         (folder / name(lie).partition(":")[0]).write_text(text)
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(folder)
-        patch.setattr(get_engine("simulate"), "spread", map)  # without workers, which take longer than the trials
+        patch.setattr("bench.engines.simulate.engine.should_run_inline", lambda _: True)  # workers take longer
         draw_only(patch, "messages_by_n")
         code, said = run("run", "-a", ",".join(map(name, LIES)), *GRID, "-f", "none,leader-crash", "-o", "all")
         assert code == 1, said

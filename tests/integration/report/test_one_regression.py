@@ -16,7 +16,6 @@ from bench.report.compare.comparison import Difference
 from bench.report.compare.paired_cells import overlay_runs
 from bench.report.page.html_report import build_report
 from bench.report.text.markdown_summary import list_markdown_parts
-from bench.runs.engine_registry import get_engine
 from tests.helpers.projects import CALLER
 
 SIZES = (4, 5, 7, 9)
@@ -30,7 +29,7 @@ def runs(tmp_path_factory):
     for copies in (1, 2):
         (folder / "call.py").write_text(CALLER.format(f"def copies(): return {copies}"))
         algorithms = [f"{folder}/call.py", "bully"]
-        with patch.object(get_engine("simulate"), "spread", map):  # no worker is worth its start
+        with patch("bench.engines.simulate.engine.should_run_inline", lambda _: True):  # no worker is worth its start
             runs.append(api.run(algorithms=algorithms, **options, seed=copies, out=folder / str(copies)))
     return runs
 
