@@ -109,7 +109,7 @@ def list_variables(step: Instruction) -> tuple[str, ...]:
 
 @lru_cache(maxsize=1024)
 def disassemble(code: CodeType, _lines: bytes) -> list[Instruction]:
-    """List the instructions once for all classes that share them. Equal code may differ in lines."""
+    """List the instructions once for all classes. Equal code may differ in its lines."""
     return list(get_instructions(code))
 
 
