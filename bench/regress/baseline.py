@@ -30,6 +30,7 @@ from bench.trial.loader.infer_class_name import split_name
 from bench.trial.row import NEW_RULES_SCHEMA, SCHEMA
 
 BASELINE = Path("results/baseline.json")  # unless the user names another
+OWN_BASELINE = Path(__file__).resolve().parents[2] / BASELINE  # the project's, in a clone
 
 
 class Identity(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):

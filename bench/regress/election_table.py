@@ -12,7 +12,7 @@ from bench.regress.exact_checks import HEARTBEATS_CASE
 from bench.regress.idle_trials import COUNTED_PERIODS
 from bench.regress.judge import judge_case
 from bench.regress.measurements import ExactMeasurement, IdleMeasurement, Measurement, Trials
-from bench.regress.sampled.cases import SAMPLED_DELTA, parse_case_name
+from bench.regress.sampled.cases import parse_case_name
 from bench.regress.sampled.grid import SERIES_SIZES
 from bench.regress.sampled.mean_comparison import format_apart, format_fraction, format_percent
 from bench.regress.sampled.payload import PAYLOAD
@@ -144,8 +144,8 @@ def make_case_row(case: CaseResult, election: str) -> Row:
     """Return the row of one case, with the measure that has moved, or else its messages."""
     measure = case.move.measure
     only_heartbeats = sends_only_heartbeats(find_algorithm(case.algorithm))
-    if case.count.sample and (only_heartbeats or measure in HEARTBEAT_MEASURES):
-        election += f", {name_window(case.count.sample)}"
+    if case.sampled and case.count.sample and (only_heartbeats or measure in HEARTBEAT_MEASURES):
+        election += f", {name_window(case.count.sample, case.sampled.trials.case.delta)}"
     before, now = count_both(case) if measure == Measure.MESSAGES else read_both(case)
     row = Row(election, case, measure, *format_both(measure, before, now))
     if case.count.is_stopped:
@@ -213,9 +213,9 @@ def count_election(result: CaseResult, sample: CountSample | None) -> float | No
     return count_shown(result.algorithm, sample)
 
 
-def name_window(sample: CountSample) -> str:
-    """Say for how long the heartbeats of a sampled case are counted."""
-    return f"in {sample.window / SAMPLED_DELTA:g} δ" if sample.window else "whole trial"
+def name_window(sample: CountSample, delta: float) -> str:
+    """Say for how long the heartbeats of a sampled case with this `delta` (s) are counted."""
+    return f"in {sample.window / delta:g} δ" if sample.window else "whole trial"
 
 
 def format_mean(count: float | None, decimals: int = 1) -> str:

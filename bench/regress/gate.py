@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
-from itertools import chain
+from itertools import chain, islice
 from typing import Any
 
 from msgspec.structs import replace
@@ -28,7 +28,14 @@ from bench.regress.sampled.samples import CountSample
 from bench.regress.sampled.traffic import count_shown
 from bench.regress.sampled_gate import SampledGate, SampleJob
 from bench.regress.stored_cases import StoredCases, read_cases
-from bench.regress.worst_cases import WORST_FOUND, WorstCaseJob, check_worst_cases
+from bench.regress.worst_cases import (
+    WORST_FOUND,
+    SearchJob,
+    WorstCaseJob,
+    check_worst_case,
+    check_worst_cases,
+    list_searches,
+)
 from bench.trial.scenario import Scenario
 
 
@@ -37,14 +44,16 @@ def run_gate(
     known: Mapping[str, Entry],
     budget: Budget | None = None,
     update: bool = False,
+    is_own: bool = False,
 ) -> Iterator[CaseResult]:
     """Run every case in simulation, then rerun some on real processes to check the engines.
 
     `labels` maps each algorithm to its label in the baseline, whose entries are `known`. For an
     `update`, the worst cases are searched again, and checks newer than the baseline can fail.
+    The baseline `is_own` if it is the project's.
     """
     passed = list[tuple[Scenario, CaseResult]]()
-    for result, scenario in simulate_cases(labels, known, budget, update):
+    for result, scenario in simulate_cases(labels, known, budget, update, is_own):
         # Real processes take any schedule. Only the built-in algorithms have counts that are known
         # to hold in all of them; with any other, the verdict could change from run to run
         is_proven = result.algorithm in ALGORITHMS
@@ -63,19 +72,26 @@ def simulate_cases(
     known: Mapping[str, Entry],
     budget: Budget | None = None,
     update: bool = False,
+    is_own: bool = False,
 ) -> Iterator[tuple[CaseResult, Scenario | None]]:
     """Yield each simulated result, with its scenario if real processes must run it too."""
     baselines = [read_cases(name, label, known) for name, label in labels.items()]
-    gates = {stored.algorithm: SampledGate(stored, update) for stored in baselines}
+    gates = {stored.algorithm: SampledGate(stored, update, is_own) for stored in baselines}
     sampled = [job for gate in gates.values() for job in gate.jobs]
     sampled.sort(key=lambda job: job.rank)
     worst = [WorstCaseJob(stored.algorithm, stored.worst, search=update) for stored in baselines]
-    jobs = [*labels, *worst, *sampled]
-    done = run_phase("simulation jobs", partial(run_job, budget=budget), jobs)
+    # The searches of all sizes can take longer than all other jobs, so each is a job of its own
+    searches = [search for job in worst for search in list_searches(job)]
+    work = partial(run_job, budget=budget)
+    done = run_phase("simulation jobs", work, [*labels, *(searches or worst), *sampled])
     for stored in baselines:
         yield from compare_cases(next(done), stored, update)
+    series = done
+    if searches:
+        found = list(islice(done, len(searches)))
+        series = map_parallel(work, [job.with_found(found) for job in worst])
     searched = (
-        result for stored in baselines for result, _ in compare_cases(next(done), stored, update)
+        result for stored in baselines for result, _ in compare_cases(next(series), stored, update)
     )
     for result in withhold_praise(chain(searched, judge_samples(gates, sampled, done))):
         yield result, None
@@ -107,13 +123,15 @@ def map_parallel(work: Callable[[Any], Any], items: Sequence[Any]) -> Iterator[A
     return map_in_order(work, items, max_batch_size=1) if len(items) > 1 else map(work, items)
 
 
-def run_job(job: str | WorstCaseJob | SampleJob, budget: Budget | None = None) -> Any:
+def run_job(job: str | WorstCaseJob | SearchJob | SampleJob, budget: Budget | None = None) -> Any:
     """Check the exact or the worst cases of an algorithm, or run the trials of a sampled case."""
     if isinstance(job, str):
         simulated = [*check_scaling(job, budget), *check_lease(job)]
         return [*check_cases(job), *((measured, None) for measured in simulated)]
     if isinstance(job, WorstCaseJob):
         return [(measured, None) for measured in check_worst_cases(job, budget)]
+    if isinstance(job, SearchJob):
+        return check_worst_case(*job)
     return job.run()
 
 

@@ -18,6 +18,7 @@ from bench.errors import BadInputError
 from bench.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.baseline import (
     BASELINE,
+    OWN_BASELINE,
     Baseline,
     algorithm_label,
     read_stored,
@@ -178,7 +179,8 @@ def in_ci() -> bool:
 def judge_algorithms(options: Options, matched: Matched) -> Renewal:
     """Return the verdict on each case, and the entries that `--update` may write."""
     stored, labels = matched.baseline, matched.labels
-    running = run_gate(labels, stored.entries, options.budget, options.update)
+    is_own = options.path.resolve() == OWN_BASELINE
+    running = run_gate(labels, stored.entries, options.budget, options.update, is_own)
     if not options.because:
         running = print_first_failures(running)
     results = collect_results(running, options.exit_first)

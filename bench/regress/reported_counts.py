@@ -58,7 +58,7 @@ def _describe_mean(result: CaseResult, sample: CountSample) -> list[str]:
         return ["no election ended"]
     notes = [f"mean of {pluralize(finished, 'trial')}"]
     if result.sampled and result.sampled.counts_heartbeats:
-        notes += ["heartbeats", name_window(sample)]
+        notes += ["heartbeats", name_window(sample, result.sampled.trials.case.delta)]
     if sample.failed:
         notes.append(f"{format_fraction(sample.failed)} of the elections failed")
     return notes

@@ -43,7 +43,8 @@ class Comparison(msgspec.Struct, frozen=True):
     @property
     def setback(self) -> str | None:
         """Return how its elections got worse, so that less traffic is no improvement."""
-        return find_setback(read_quality(self.before), read_quality(self.now))
+        delta = self.case.delta
+        return find_setback(read_quality(self.before, delta), read_quality(self.now, delta))
 
     @property
     def slower(self) -> str | None:

@@ -16,7 +16,7 @@ from bench.regress.measurements import LeftOutCase, SampledMeasurement, Trials
 from bench.regress.sampled.cases import (
     SampledCase,
 )
-from bench.regress.sampled.grid import LARGE_SIZES, list_cases
+from bench.regress.sampled.grid import LARGE_SIZES, list_cases, list_detector_cases
 from bench.regress.sampled.known_failures import list_failures
 from bench.regress.sampled.mean_comparison import z_threshold
 from bench.regress.sampled.message_attribution import SAFETY_VIOLATION
@@ -28,6 +28,7 @@ from bench.regress.stored_cases import StoredCases
 from bench.trial.scenario import find_algorithm
 
 MAX_FAILOVER_NODES = 16  # of a built-in algorithm whose larger failovers are exact cases
+DETECTOR_HOST = "bully"  # beside which the detector is counted; it elects under every fault
 
 
 class SampleJob(NamedTuple):
@@ -53,9 +54,13 @@ class SampleJob(NamedTuple):
 
 
 class SampledGate:
-    """The sampled cases of one algorithm: those of the baseline, and those of today's code."""
+    """The sampled cases of one algorithm: those of the baseline, and those of today's code.
 
-    def __init__(self, stored: StoredCases, update: bool = False) -> None:
+    Only the baseline that `is_own`, the project's, gates the failure detector. In any other, an
+    upgrade of the suite could fail unchanged code.
+    """
+
+    def __init__(self, stored: StoredCases, update: bool = False, is_own: bool = False) -> None:
         self.stored = stored
         self.label = stored.label
         self.update = update
@@ -63,6 +68,8 @@ class SampledGate:
         # An update, too, first repeats the stored cases, and then replaces those with other faults
         listed = list_cases(stored.algorithm, None if update else stored.identity.stretch)
         cases = [case for case in listed if not is_redundant(self.label, case)]
+        if is_own and self.label == DETECTOR_HOST:
+            cases += list_detector_cases(stored.algorithm)
         self.today = {case.name: case for case in cases}
         new = self.today.keys() - {case.name for case in samples}
         unnamed = stored.failures.unnamed

@@ -5,9 +5,9 @@ patterns of ids, since a change may have moved the worst case. It searches again
 a case better.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import product
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 from msgspec.structs import replace
 
@@ -58,21 +58,40 @@ class WorstCaseJob(NamedTuple):
     stored: Mapping[str, WorstFound]  # in the baseline, by the name of the case
     # Whether to search even where the baseline has a case, however many more messages it sends
     search: bool
+    found: Mapping[str, WorstMeasurement] = {}  # by `SearchJob`s, with the same keys
+
+    def with_found(self, found: Iterable[WorstMeasurement]) -> Self:
+        return self._replace(found={it.name: it for it in found if it.algorithm == self.algorithm})
+
+
+class SearchJob(NamedTuple):
+    """One worst case, to be searched."""
+
+    job: WorstCaseJob
+    initiators: str
+    n: int
+
+
+def list_searches(job: WorstCaseJob) -> list[SearchJob]:
+    """List the cases that a job is sure to search."""
+    if not (job.search and has_worst_cases(job.algorithm)):
+        return []
+    cases = product(list_initiators(job.algorithm), list_sizes(job.algorithm))
+    return [SearchJob(job, initiators, n) for initiators, n in cases]
 
 
 def check_worst_cases(
     job: WorstCaseJob, budget: Budget | None = None
 ) -> Iterator[WorstMeasurement | ExactMeasurement]:
     """Yield the worst case of each size, and then what the class and the budget say of them."""
-    node_class = find_algorithm(job.algorithm)
-    if sends_only_heartbeats(node_class) or runs_asyncio(node_class):
+    if not has_worst_cases(job.algorithm):
         return
-    sizes = PROGRAM_WORST_SIZES if is_program(job.algorithm) else WORST_SIZES
     for initiators in list_initiators(job.algorithm):
         worst = WorstBySize()
         is_complete = True
-        for n in node_class.model.possible_sizes(sizes):
-            measured = check_worst_case(job, initiators, n)
+        for n in list_sizes(job.algorithm):
+            found = job.found.get(name_case(initiators, n))
+            measured = found or check_worst_case(job, initiators, n)
             yield measured
             if measured.wrong:  # larger elections would only take longer to fail
                 return
@@ -80,6 +99,16 @@ def check_worst_cases(
             is_complete = is_complete and not measured.is_stopped
         if is_complete:
             yield from check_limits(job.algorithm, initiators, worst, budget)
+
+
+def has_worst_cases(algorithm: str) -> bool:
+    node_class = find_algorithm(algorithm)
+    return not (sends_only_heartbeats(node_class) or runs_asyncio(node_class))
+
+
+def list_sizes(algorithm: str) -> Sequence[int]:
+    sizes = PROGRAM_WORST_SIZES if is_program(algorithm) else WORST_SIZES
+    return find_algorithm(algorithm).model.possible_sizes(sizes)
 
 
 def list_initiators(algorithm: str) -> tuple[str, ...]:

@@ -47,7 +47,7 @@ def write_baseline_profile(baseline: Path, profile: Path) -> Path:
     known = read_baseline(baseline).entries
     cases = [case for name in ALGORITHMS for case in read_cases(name, name, known).samples]
     for case in sorted(cases, key=lambda case: case.n):
-        if case.n > MAX_NODES or case.variation not in (None, *VARIATIONS):
+        if case.n > MAX_NODES or case.is_measured or case.variation not in (None, *VARIATIONS):
             continue
         options: dict[str, Any] = {"algorithms": [case.algorithm], "nodes": [case.n], "detector": case.detector}
         options["param"] = [f"{case.algorithm}.{name}={text}" for name, text in case.parameters]

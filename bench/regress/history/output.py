@@ -14,6 +14,7 @@ from bench.regress.ci_files import case_as_json
 from bench.regress.conclusion import warn_of_notes
 from bench.regress.election_table import name_window
 from bench.regress.history.measure import COLUMNS, Change, Step
+from bench.regress.sampled.cases import SAMPLED_DELTA
 from bench.regress.sampled.mean_comparison import format_count
 
 
@@ -60,7 +61,8 @@ def describe_windows(steps: Sequence[Step], nodes: int) -> Iterator[str]:
         sample = case.count.sample
         if sample and sample.window != last:
             last = sample.window
-            yield f"from {step.commit.short}, the counts are heartbeats {name_window(sample)}"
+            window = name_window(sample, SAMPLED_DELTA)
+            yield f"from {step.commit.short}, the counts are heartbeats {window}"
 
 
 def step_as_json(step: Step) -> dict[str, object]:

@@ -4,7 +4,7 @@ Which branches today's code takes says nothing about tomorrow's, so coverage dro
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import chain, product
 from zlib import crc32
@@ -19,7 +19,9 @@ from bench.engines.base.validate_grid import (
     undetectable_crash_reason,
 )
 from bench.regress.sampled.asyncio_cases import choose_stretch, list_asyncio_cases
+from bench.regress.sampled.bench_conditions import BENCH_NODES, list_bench_faults
 from bench.regress.sampled.cases import (
+    DETECTOR_COUNTS,
     HEARTBEATS,
     JOINED_FAULTS,
     LATE_SECOND_CRASH,
@@ -31,8 +33,10 @@ from bench.regress.sampled.cases import (
     SHAPES,
     VARIATION_NODES,
     SampledCase,
+    make_measured_case,
 )
 from bench.trial.execution_record import is_background
+from bench.trial.failure_detector import Detector
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import parse_joined
 from bench.trial.network.graph_families import GRAPHS
@@ -69,12 +73,23 @@ def list_cases(algorithm: str, stretch: float | None = None) -> list[SampledCase
 
     The faults of an asyncio program have this `stretch`, or else the one that suits it today.
     """
-    node_class = find_algorithm(algorithm)
     if suitable := choose_stretch(algorithm):
         cases = list_asyncio_cases(algorithm, stretch or suitable)
     else:
         cases = list_all_kinds(algorithm)
-    return [add_window(add_seed(case)) for case in cases if is_allowed(case, node_class)]
+    return complete_cases(chain(cases, list_measured_cases(algorithm)))
+
+
+def list_detector_cases(algorithm: str) -> list[SampledCase]:
+    """List the cases that count the messages of the failure detector of `make bench`."""
+    faults = list_bench_faults()
+    cases = (make_measured_case(algorithm, BENCH_NODES, it, DETECTOR_COUNTS) for it in faults)
+    return complete_cases(case for case in cases if case.detector != Detector.PERFECT)
+
+
+def complete_cases(cases: Iterable[SampledCase]) -> list[SampledCase]:
+    """Return the cases that can run, each with its seed and its window."""
+    return [add_window(add_seed(case)) for case in cases if is_allowed(case)]
 
 
 def list_all_kinds(algorithm: str) -> Iterator[SampledCase]:
@@ -91,16 +106,17 @@ def list_all_kinds(algorithm: str) -> Iterator[SampledCase]:
     )
 
 
-def is_allowed(case: SampledCase, node_class: type[Node]) -> bool:
+def is_allowed(case: SampledCase) -> bool:
     """Return whether a case can run at all.
 
     It may have worse links than the model assumes, because much code is written for just these.
     """
+    node_class = find_algorithm(case.algorithm)
     model = node_class.model
     is_expensive = model.pulse is not None or is_program(case.algorithm)
     if not model.possible_sizes([case.n]) or (is_expensive and case.n > MAX_EXPENSIVE_NODES):
         return False
-    if case.detector == HEARTBEATS and needs_perfect_detector(model):
+    if case.detector != Detector.PERFECT and needs_perfect_detector(model):
         return False
     faults = {fault.name for fault in parse_joined(case.fault)}
     cannot_lose_node = not model.spares(case.n) or undetectable_crash_reason(node_class)
@@ -138,6 +154,8 @@ def add_window(case: SampledCase) -> SampledCase:
     if scenario.own_heartbeat is None:
         return case
     times = [injection.at for injection in scenario.plan.injections] or [0]
+    if case.is_idle:
+        times.insert(0, 0)  # its only injection is its end
     window = times[-1] - times[0] + WINDOW_TIMEOUTS * scenario.own_heartbeat.timeout
     period = scenario.own_heartbeat.period
     periods: float = max(1, round(window / period))
@@ -295,6 +313,32 @@ def list_parameter_cases(algorithm: str) -> Iterator[SampledCase]:
             timing = case.scenario(0).own_heartbeat
             if timing is None or timing.period < timing.timeout:
                 yield case
+
+
+def list_measured_cases(algorithm: str) -> Iterator[SampledCase]:
+    """Yield the elections of `make bench`, with all measured values together."""
+    model = find_algorithm(algorithm).model
+    # Any graph but a complete one might fall apart without more nodes
+    spares = 1 if model.is_on_graph else model.spares(BENCH_NODES)
+    for fault in list_bench_faults():
+        case = make_measured_case(algorithm, BENCH_NODES, fault)
+        if count_victims(fault) <= spares and not repeats_first_election(case):
+            yield case
+    alone = make_measured_case(algorithm, VARIATION_NODES, "none", "initiators=one")
+    if model.start == "any" and alone.has_measured_values:
+        yield alone
+
+
+def count_victims(fault: str) -> int:
+    """Return how many nodes a fault such as `crash:leader/f1/f2` names together."""
+    return len(fault.split("/"))
+
+
+def repeats_first_election(case: SampledCase) -> bool:
+    """Return whether a `[measured]` case would only count again what another `none` counts."""
+    if find_algorithm(case.algorithm).model.pulse is not None:
+        return False
+    return case.is_idle or (case.fault == "none" and not case.has_measured_values)
 
 
 def list_property_cases(algorithm: str) -> Iterator[SampledCase]:

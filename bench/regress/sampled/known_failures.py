@@ -8,7 +8,7 @@ rare failure from one case to another.
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from bench.regress.sampled.cases import SampledCase, format_case_parameters
+from bench.regress.sampled.cases import MEASURED, SampledCase, format_case_parameters
 
 FAULT_FREE = "without a fault"
 FAULTY = "under a fault"
@@ -40,12 +40,13 @@ class KnownFailures(NamedTuple):
 
 def name_scope(case: SampledCase) -> str:
     """Return the scope of a failure in this case. A node that is down from the start is a fault."""
-    has_fault = case.fault != "none" or bool(case.scenario(0).dead)
+    has_fault = not case.fault.startswith("none") or bool(case.scenario(0).dead)
     return format_scope(case, FAULTY if has_fault else FAULT_FREE)
 
 
 def format_scope(case: SampledCase, faults: str) -> str:
-    return f"{format_case_parameters(dict(case.parameters))} {faults}".lstrip()
+    given = MEASURED if case.has_measured_values else format_case_parameters(dict(case.parameters))
+    return f"{given} {faults}".lstrip()
 
 
 def list_failures(case: SampledCase, defects: Iterable[str]) -> list[Failure]:

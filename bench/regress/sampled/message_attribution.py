@@ -1,18 +1,19 @@
 """Count the messages of a simulated trial, by their type and by the event that sends them."""
 
 from collections import Counter
+from collections.abc import Mapping
 from itertools import groupby
 from random import Random
 from typing import Any
 
 from algorithms.effects import Effect, Segment, Send
 from algorithms.model import Key, Message, Node, Port, Position
+from bench.engines.simulate.link_and_process_faults import DETECTOR_MESSAGES
 from bench.engines.simulate.state import ON_NEWS, ON_START, ON_SUSPECT, ON_TIMEOUT, ON_TRUST
 from bench.oracle.checked_simulation import CheckedSimulation
 from bench.regress.sampled.payload import PAYLOAD, encode_payload, get_data
 from bench.trial.availability import ends_in_deadlock, measure_availability, measure_uptime
 from bench.trial.execution_record import COMPLETE, StopReason, TrialVerdict
-from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.judge_election import compute_outcome, is_within_model, meets_assumptions
 from bench.trial.resolve import runs_asyncio
 from bench.trial.scenario import Scenario
@@ -144,11 +145,7 @@ class CauseCountingSimulation(CheckedSimulation):
         implicit = self.node_class.model.election == "implicit"
         verdict = compute_outcome(execution, self.scenario.ids, implicit).verdict
 
-        kinds = [kind for kind in execution.sent if kind not in (Heartbeat, Suspicion)]
-        sent = Counter({kind.__name__: execution.sent[kind] for kind in kinds})
-        counts = {PAYLOAD: self.count_bytes().total(), **(sent - self.uncounted)}
-        for (kind, event), number in self.causes.items():
-            counts[f"{kind} after {event}"] = number
+        counts = {PAYLOAD: self.count_bytes().total(), **self.count_messages()}
         counts["failed"] = 0 if verdict == TrialVerdict.ELECTED else 1
         # A deadlock sends few messages and has an endless downtime, which would distort the means
         is_deadlock = ends_in_deadlock(execution, self.scenario)
@@ -156,11 +153,16 @@ class CauseCountingSimulation(CheckedSimulation):
 
     # -- after the trial ---------------------------------------------------------------------------
 
+    def count_messages(self) -> Counter[str]:
+        """Return the counted messages: by type, and by type and cause."""
+        counts = select_kinds(self.execution.sent, of_detector=False) - self.uncounted
+        for (kind, event), number in self.causes.items():
+            counts[f"{kind} after {event}"] = number
+        return counts
+
     def count_bytes(self) -> Counter[str]:
         """Return the payload of the counted messages, by type."""
-        sizes = self.execution.bytes
-        own = {kind.__name__: sizes[kind] for kind in sizes if kind not in (Heartbeat, Suspicion)}
-        return Counter(own) - self.uncounted_bytes
+        return select_kinds(self.execution.bytes, of_detector=False) - self.uncounted_bytes
 
     def measure_window_uptime(self) -> float:
         """Return the fraction of the window in which a quorum followed a leader."""
@@ -194,6 +196,22 @@ class CauseCountingSimulation(CheckedSimulation):
         else:
             return None
         return defect if is_within_model(model, execution, self.scenario) else None
+
+
+class DetectorCountingSimulation(CauseCountingSimulation):
+    """A simulation that counts the messages of the failure detector, and not the algorithm's."""
+
+    def count_messages(self) -> Counter[str]:
+        return select_kinds(self.execution.sent, of_detector=True)
+
+    def count_bytes(self) -> Counter[str]:
+        return select_kinds(self.execution.bytes, of_detector=True)
+
+
+def select_kinds(counts: Mapping[type[Message], int], of_detector: bool) -> Counter[str]:
+    """Return the counts of the detector's message types, or of all others, by name."""
+    kinds = [kind for kind in counts if (kind in DETECTOR_MESSAGES) == of_detector]
+    return Counter({kind.__name__: counts[kind] for kind in kinds})
 
 
 def shuffle_sends(effects: list[Effect], rng: Random) -> list[Effect]:

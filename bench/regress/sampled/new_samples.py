@@ -64,7 +64,7 @@ def count_needed_trials(case: SampledCase, sample: CountSample) -> int:
     varies = any(mean.spread for mean in sample.counts.values())
     is_slow_code = is_program(case.algorithm) or runs_asyncio(find_algorithm(case.algorithm))
     is_quick = case.n <= MAX_EXPENSIVE_NODES and not is_slow_code
-    return MAX_TRIALS if varies and is_quick else MIN_TRIALS
+    return MAX_TRIALS if varies and is_quick and not case.is_measured else MIN_TRIALS
 
 
 def never_elects(trials: list[Counts], is_gated: bool) -> bool:

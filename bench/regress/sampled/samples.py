@@ -10,8 +10,11 @@ from typing import Annotated
 import msgspec
 from msgspec.structs import replace
 
-from bench.regress.sampled.cases import SampledCase, list_periodic_kinds
-from bench.regress.sampled.message_attribution import CauseCountingSimulation
+from bench.regress.sampled.cases import DETECTOR_COUNTS, SampledCase, list_periodic_kinds
+from bench.regress.sampled.message_attribution import (
+    CauseCountingSimulation,
+    DetectorCountingSimulation,
+)
 from bench.regress.sampled.payload import PAYLOAD
 from bench.trial.limits import name_unending
 from bench.trial.resolve import runs_asyncio
@@ -131,7 +134,9 @@ def is_message_type(kind: str) -> bool:
 def make_simulation(case: SampledCase, rep: int) -> CauseCountingSimulation:
     """Prepare one trial of a sampled case."""
     draws_order = not case.has_fixed_ids
-    return CauseCountingSimulation(case.scenario(rep), case.window, draws_order, case.max_messages)
+    is_of_detector = case.variation == DETECTOR_COUNTS
+    simulation = DetectorCountingSimulation if is_of_detector else CauseCountingSimulation
+    return simulation(case.scenario(rep), case.window, draws_order, case.max_messages)
 
 
 def count_trial(case: SampledCase, rep: int) -> Counts:

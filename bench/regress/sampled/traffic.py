@@ -9,7 +9,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from bench.oracle.theorem_check import sends_only_heartbeats
-from bench.regress.sampled.cases import SAMPLED_DELTA, SampledCase, list_periodic_kinds
+from bench.regress.sampled.cases import SampledCase, list_periodic_kinds
 from bench.regress.sampled.grid import add_window
 from bench.regress.sampled.mean_comparison import MeanChange, compare_means, select_decisive
 from bench.regress.sampled.paired_comparison import (
@@ -171,7 +171,8 @@ def _find_shift(case: SampledCase, before: CountSample, now: CountSample) -> flo
         return 0.0
     today = add_window(case).window
     declared = abs(today - case.window) if today and case.window else 0.0
-    return max(declared, measure_shift(read_quality(before).downtime, read_quality(now).downtime))
+    downtimes = (read_quality(sample, case.delta).downtime for sample in (before, now))
+    return max(declared, measure_shift(*downtimes))
 
 
 def _read_exposure(sample: CountSample, window: float | None) -> Exposure | None:
@@ -180,10 +181,10 @@ def _read_exposure(sample: CountSample, window: float | None) -> Exposure | None
     return Exposure(MeanTime(window), _read_time(sample.uptime, window, sample.trials))
 
 
-def read_quality(sample: CountSample) -> Quality:
+def read_quality(sample: CountSample, delta: float) -> Quality:
     if sample.downtime is None:
         return Quality(sample.failed, None)
-    return Quality(sample.failed, _read_time(sample.downtime, SAMPLED_DELTA, sample.trials))
+    return Quality(sample.failed, _read_time(sample.downtime, delta, sample.trials))
 
 
 def _read_time(time: Mean, unit_s: float, trials: int) -> MeanTime:

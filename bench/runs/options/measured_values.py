@@ -101,9 +101,23 @@ def _fit_heartbeat(owner: str, node_class: type[Node], name: str, grids: Sequenc
         for grid in grids:
             texts = grid.parameters.get(owner, {}) | {name: measured}
             timeout = min(timeout, read_timeout(node_class, texts, read_duration(grid.delta)))
-    if timeout >= MIN_TIMEOUT * float(measured):
-        return measured
+    return _fit_interval(measured, timeout)
+
+
+def _fit_interval(interval: str, timeout: float) -> str:
+    """Return a heartbeat interval, or a shorter one if the timeout needs it. Both are in δ."""
+    if timeout >= MIN_TIMEOUT * float(interval):
+        return interval
     return format_down(timeout / USUAL_TIMEOUT)
+
+
+def choose_measured(node_class: type[Node], delta: float) -> dict[str, str]:
+    """Return the values that a run with this `delta` (s) gives if no parameter is typed."""
+    measured = read_measured(node_class)
+    if name := find_heartbeat(node_class):
+        measured[name] = _fit_interval(measured[name], read_timeout(node_class, measured, delta))
+    defaults = node_class.parameters
+    return {name: text for name, text in measured.items() if text != defaults[name].default}
 
 
 def collect_measured(settings: Settings) -> dict[str, dict[str, str]]:
