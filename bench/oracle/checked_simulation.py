@@ -168,7 +168,7 @@ class CheckedSimulation(Simulation):
     def count_event(self, *_: object) -> None:
         """Charge one event to the budget."""
         self.left -= 1
-        if self.is_stopped:
+        if self.left < 0:
             mostly = name_unending(self.count_by_kind())
             raise RunawayError(f"it does not end, even after thousands of events{mostly}")
 
@@ -191,9 +191,11 @@ class CheckedSimulation(Simulation):
                 self.raised = error
             return self.conclude(self.execution)
 
-    def handle_local_event(self, *event: Any, **named: Any) -> bool:
+    def handle_local_event(  # noqa: PLR0913 (as in `EventLoop`)
+        self, now: int, order: int, node: Node, position: Position, what: int, detail: Any
+    ) -> bool:
         self.count_event()
-        return super().handle_local_event(*event, **named)
+        return super().handle_local_event(now, order, node, position, what, detail)
 
 
 class CheckedSimulator(Simulate):

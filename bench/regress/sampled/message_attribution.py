@@ -1,6 +1,6 @@
 """Count the messages of a simulated trial, by their type and by the event that sends them."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Mapping
 from itertools import groupby
 from random import Random
@@ -50,7 +50,8 @@ class CauseCountingSimulation(CheckedSimulation):
         max_messages: int | None = None,
     ) -> None:
         self.max_messages = max_messages
-        self.causes = Counter[tuple[str, str]]()  # by message type and event
+        self.causes = defaultdict[tuple[str, str], int](int)  # by message type and event
+        self.counted = 0  # their sum
         self.uncounted = Counter[str]()  # heartbeats outside the window, by type
         self.uncounted_bytes = Counter[str]()
         self.window = None if window is None else round(window * 1e9)
@@ -71,8 +72,11 @@ class CauseCountingSimulation(CheckedSimulation):
         def counted(source: Position, port: Port, key: Key, msg: Message) -> bool:
             before = node.leader, node.epoch
             accepted = deliver(source, port, key, msg)
-            self.note_change(self.now, node, before)
-            self.count_sends(node, TCP_EVENT if isinstance(msg, Segment) else type(msg).__name__)
+            if self.window is not None:
+                self.note_change(self.now, node, before)
+            if node.effects:
+                event = TCP_EVENT if isinstance(msg, Segment) else type(msg).__name__
+                self.count_sends(node, event)
             return accepted
 
         node.deliver = counted  # type: ignore[method-assign]
@@ -83,21 +87,21 @@ class CauseCountingSimulation(CheckedSimulation):
         before = node.leader, node.epoch
         happened = super().handle_local_event(now, order, node, position, what, detail)
         if what != ON_NEWS:  # a message, which is already counted
-            self.note_change(now, node, before)
+            if self.window is not None:
+                self.note_change(now, node, before)
             self.count_sends(node, EVENT_WORDS.get(what, "a recovery"))
         return happened
 
     def note_change(self, now: int, node: Node, before: tuple[int | None, int]) -> None:
         """Begin the window if a node has just changed its leader or term, and see if it is open."""
-        if self.window is None:
-            return
+        assert self.window is not None
         if self.window_end is None and (node.leader, node.epoch) != before:
             self.window_end = now + self.window
         self.counts_heartbeats = self.window_end is not None and now < self.window_end
 
     def count_sends(self, node: Node, event: str) -> None:
         """Count the messages that a node has just sent in response to `event`."""
-        sends = [effect for effect in node.effects if type(effect) is Send]
+        sends = [effect.msg for effect in node.effects if type(effect) is Send]
         if not sends:
             return
         if self.send_order is not None and len(node.effects) > 1:
@@ -105,16 +109,22 @@ class CauseCountingSimulation(CheckedSimulation):
                 node.effects[:] = shuffle_sends(node.effects, self.send_order)
             else:  # the same draw, without the shuffle that took a tenth of a trial
                 self.send_order.random()
-        for send in sends:
-            kind = type(send.msg)
+        encoded = None  # a broadcast is encoded only once
+        size = 0
+        for msg in sends:
+            kind = type(msg)
             if issubclass(kind, Segment):
                 continue
             if self.counts_heartbeats or kind not in self.periodic_kinds:
                 self.causes[kind.__name__, event] += 1
-            else:
-                self.uncounted[kind.__name__] += 1
-                self.uncounted_bytes[kind.__name__] += len(self.encode(send.msg))
-        if self.max_messages and self.causes.total() > self.max_messages:
+                self.counted += 1
+                continue
+            if msg is not encoded:
+                encoded = msg
+                size = len(self.encode(msg))
+            self.uncounted[kind.__name__] += 1
+            self.uncounted_bytes[kind.__name__] += size
+        if self.max_messages and self.counted > self.max_messages:
             self.left = 0  # the next event ends the trial
 
     def recover(self, position: Position) -> None:
@@ -123,6 +133,7 @@ class CauseCountingSimulation(CheckedSimulation):
 
     def count_from_now(self) -> None:
         self.causes.clear()
+        self.counted = 0
         self.uncounted.clear()
         self.uncounted_bytes.clear()
         self.window_end = None
@@ -220,9 +231,9 @@ def shuffle_sends(effects: list[Effect], rng: Random) -> list[Effect]:
     The result does not depend on the order in which the code has visited its ports.
     """
     shuffled = list[Effect]()
-    for are_sends, group in groupby(effects, lambda effect: type(effect) is Send):
+    for kind, group in groupby(effects, type):
         run: list[Any] = list(group)
-        if are_sends:
+        if kind is Send:
             ranks = {port: rng.random() for port in sorted({send.port for send in run})}
             run.sort(key=lambda send: ranks[send.port])
         shuffled += run

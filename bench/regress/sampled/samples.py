@@ -171,7 +171,7 @@ def count_once(case: SampledCase, rep: int) -> Counts:
     if (defect := simulation.name_defect()) and case.has_declared_parameters:
         counts[DEFECT + defect] = 1
     if not has_ended:
-        counts[UNFINISHED] = simulation.causes.total() if simulation.is_stopped else 0
+        counts[UNFINISHED] = simulation.counted if simulation.is_stopped else 0
     if simulation.is_stopped:
         counts[MOSTLY + name_unending(simulation.execution.sent)] = 1
     return counts
