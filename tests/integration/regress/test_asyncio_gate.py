@@ -70,7 +70,7 @@ def write_program(folder, *replacements):
 @pytest.mark.parametrize(("beat", "patience"), [(0.002, (0.01, 0.02)), (0.05, (0.3, 0.6)), (1, (5, 10))])
 def test_each_fault_outlasts_the_timeout(tmp_path, beat, patience):
     name = write_program(tmp_path, "BEAT = 0.05", f"BEAT = {beat}", "(0.3, 0.6)", str(patience))
-    cases = list_cases(name)
+    cases = [case for case in list_cases(name) if not case.is_measured]
     assert (len(cases), max(case.n for case in cases)) == (13, 8)
     for case in cases:
         execution = Simulate().run(case.scenario(1))

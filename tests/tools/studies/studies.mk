@@ -89,6 +89,9 @@ study-timeline-overlaps: setup # how often each pair of faults overlaps in the t
 study-false-alarms: setup # how often the gate fails although nothing has changed
 	$(BIN)/python -m tests.tools.mutants.false_alarms $(ARGS)
 
+study-gated-bench: setup # whether the gate fails edits that change a message count of make bench
+	$(BIN)/python -m tests.tools.studies.gated_bench $(ARGS)
+
 study-small-rises: setup # which small rises the gate catches in elections with random timers
 	$(BIN)/python -m tests.tools.mutants.small_rises $(ARGS)
 
