@@ -14,7 +14,6 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from bench.regress.baseline import BASELINE
-from bench.regress.sampled.cases import MEASURED
 from tests import ROOT
 
 TRIALS = 10
@@ -111,16 +110,16 @@ def try_edit(name):
         plant(edit, project)
         before = measure(ROOT, edit, project / "before")
         after = measure(project, edit, project / "after")
-        gate = call(project, "regress", "-a", edit.algorithm, "--quiet", "--json")
+        gate = call(project, "regress", "-a", edit.algorithm, "--exitfirst", "--json")
     failing = [case["case"] for case in json.loads(gate.stdout)["cases"] if case["verdict"].upper() == "FAIL"]
-    measured = sum(MEASURED in case for case in failing)
-    print(f"| {name} | `{edit.fault}` | {before:g} → {after:g} | {measured} | {len(failing) - measured} |", flush=True)
+    first = f"`{failing[0]}`" if failing else "none"
+    print(f"| {name} | `{edit.fault}` | {before:g} → {after:g} | {first} |", flush=True)
     return before != after and gate.returncode == 1
 
 
 def main():
     """Exit with 1 if an edit changes no count, or passes the gate."""
-    print(f"| edit of | fault | messages | failing `{MEASURED}` cases | other failing cases |")
+    print("| edit of | fault | messages | first failing case |")
     missed = [name for name in sys.argv[1:] or EDITS if not try_edit(name)]
     sys.exit(f"not shown for {', '.join(missed)}" if missed else 0)
 
