@@ -1,18 +1,19 @@
 """Count the messages of a simulated trial, by their type and by the event that sends them."""
 
-from collections import Counter
+from collections import Counter, defaultdict
+from collections.abc import Mapping
 from itertools import groupby
 from random import Random
 from typing import Any
 
 from algorithms.effects import Effect, Segment, Send
 from algorithms.model import Key, Message, Node, Port, Position
+from bench.engines.simulate.link_and_process_faults import DETECTOR_MESSAGES
 from bench.engines.simulate.state import ON_NEWS, ON_START, ON_SUSPECT, ON_TIMEOUT, ON_TRUST
 from bench.oracle.checked_simulation import CheckedSimulation
 from bench.regress.sampled.payload import PAYLOAD, encode_payload, get_data
 from bench.trial.availability import ends_in_deadlock, measure_availability, measure_uptime
 from bench.trial.execution_record import COMPLETE, StopReason, TrialVerdict
-from bench.trial.failure_detector import Heartbeat, Suspicion
 from bench.trial.judge_election import compute_outcome, is_within_model, meets_assumptions
 from bench.trial.resolve import runs_asyncio
 from bench.trial.scenario import Scenario
@@ -49,7 +50,8 @@ class CauseCountingSimulation(CheckedSimulation):
         max_messages: int | None = None,
     ) -> None:
         self.max_messages = max_messages
-        self.causes = Counter[tuple[str, str]]()  # by message type and event
+        self.causes = defaultdict[tuple[str, str], int](int)  # by message type and event
+        self.counted = 0  # their sum
         self.uncounted = Counter[str]()  # heartbeats outside the window, by type
         self.uncounted_bytes = Counter[str]()
         self.window = None if window is None else round(window * 1e9)
@@ -70,8 +72,11 @@ class CauseCountingSimulation(CheckedSimulation):
         def counted(source: Position, port: Port, key: Key, msg: Message) -> bool:
             before = node.leader, node.epoch
             accepted = deliver(source, port, key, msg)
-            self.note_change(self.now, node, before)
-            self.count_sends(node, TCP_EVENT if isinstance(msg, Segment) else type(msg).__name__)
+            if self.window is not None:
+                self.note_change(self.now, node, before)
+            if node.effects:
+                event = TCP_EVENT if isinstance(msg, Segment) else type(msg).__name__
+                self.count_sends(node, event)
             return accepted
 
         node.deliver = counted  # type: ignore[method-assign]
@@ -82,21 +87,21 @@ class CauseCountingSimulation(CheckedSimulation):
         before = node.leader, node.epoch
         happened = super().handle_local_event(now, order, node, position, what, detail)
         if what != ON_NEWS:  # a message, which is already counted
-            self.note_change(now, node, before)
+            if self.window is not None:
+                self.note_change(now, node, before)
             self.count_sends(node, EVENT_WORDS.get(what, "a recovery"))
         return happened
 
     def note_change(self, now: int, node: Node, before: tuple[int | None, int]) -> None:
         """Begin the window if a node has just changed its leader or term, and see if it is open."""
-        if self.window is None:
-            return
+        assert self.window is not None
         if self.window_end is None and (node.leader, node.epoch) != before:
             self.window_end = now + self.window
         self.counts_heartbeats = self.window_end is not None and now < self.window_end
 
     def count_sends(self, node: Node, event: str) -> None:
         """Count the messages that a node has just sent in response to `event`."""
-        sends = [effect for effect in node.effects if type(effect) is Send]
+        sends = [effect.msg for effect in node.effects if type(effect) is Send]
         if not sends:
             return
         if self.send_order is not None and len(node.effects) > 1:
@@ -104,16 +109,22 @@ class CauseCountingSimulation(CheckedSimulation):
                 node.effects[:] = shuffle_sends(node.effects, self.send_order)
             else:  # the same draw, without the shuffle that took a tenth of a trial
                 self.send_order.random()
-        for send in sends:
-            kind = type(send.msg)
+        encoded = None  # a broadcast is encoded only once
+        size = 0
+        for msg in sends:
+            kind = type(msg)
             if issubclass(kind, Segment):
                 continue
             if self.counts_heartbeats or kind not in self.periodic_kinds:
                 self.causes[kind.__name__, event] += 1
-            else:
-                self.uncounted[kind.__name__] += 1
-                self.uncounted_bytes[kind.__name__] += len(self.encode(send.msg))
-        if self.max_messages and self.causes.total() > self.max_messages:
+                self.counted += 1
+                continue
+            if msg is not encoded:
+                encoded = msg
+                size = len(self.encode(msg))
+            self.uncounted[kind.__name__] += 1
+            self.uncounted_bytes[kind.__name__] += size
+        if self.max_messages and self.counted > self.max_messages:
             self.left = 0  # the next event ends the trial
 
     def recover(self, position: Position) -> None:
@@ -122,6 +133,7 @@ class CauseCountingSimulation(CheckedSimulation):
 
     def count_from_now(self) -> None:
         self.causes.clear()
+        self.counted = 0
         self.uncounted.clear()
         self.uncounted_bytes.clear()
         self.window_end = None
@@ -144,11 +156,7 @@ class CauseCountingSimulation(CheckedSimulation):
         implicit = self.node_class.model.election == "implicit"
         verdict = compute_outcome(execution, self.scenario.ids, implicit).verdict
 
-        kinds = [kind for kind in execution.sent if kind not in (Heartbeat, Suspicion)]
-        sent = Counter({kind.__name__: execution.sent[kind] for kind in kinds})
-        counts = {PAYLOAD: self.count_bytes().total(), **(sent - self.uncounted)}
-        for (kind, event), number in self.causes.items():
-            counts[f"{kind} after {event}"] = number
+        counts = {PAYLOAD: self.count_bytes().total(), **self.count_messages()}
         counts["failed"] = 0 if verdict == TrialVerdict.ELECTED else 1
         # A deadlock sends few messages and has an endless downtime, which would distort the means
         is_deadlock = ends_in_deadlock(execution, self.scenario)
@@ -156,11 +164,16 @@ class CauseCountingSimulation(CheckedSimulation):
 
     # -- after the trial ---------------------------------------------------------------------------
 
+    def count_messages(self) -> Counter[str]:
+        """Return the counted messages: by type, and by type and cause."""
+        counts = select_kinds(self.execution.sent, of_detector=False) - self.uncounted
+        for (kind, event), number in self.causes.items():
+            counts[f"{kind} after {event}"] = number
+        return counts
+
     def count_bytes(self) -> Counter[str]:
         """Return the payload of the counted messages, by type."""
-        sizes = self.execution.bytes
-        own = {kind.__name__: sizes[kind] for kind in sizes if kind not in (Heartbeat, Suspicion)}
-        return Counter(own) - self.uncounted_bytes
+        return select_kinds(self.execution.bytes, of_detector=False) - self.uncounted_bytes
 
     def measure_window_uptime(self) -> float:
         """Return the fraction of the window in which a quorum followed a leader."""
@@ -196,15 +209,31 @@ class CauseCountingSimulation(CheckedSimulation):
         return defect if is_within_model(model, execution, self.scenario) else None
 
 
+class DetectorCountingSimulation(CauseCountingSimulation):
+    """A simulation that counts the messages of the failure detector, and not the algorithm's."""
+
+    def count_messages(self) -> Counter[str]:
+        return select_kinds(self.execution.sent, of_detector=True)
+
+    def count_bytes(self) -> Counter[str]:
+        return select_kinds(self.execution.bytes, of_detector=True)
+
+
+def select_kinds(counts: Mapping[type[Message], int], of_detector: bool) -> Counter[str]:
+    """Return the counts of the detector's message types, or of all others, by name."""
+    kinds = [kind for kind in counts if (kind in DETECTOR_MESSAGES) == of_detector]
+    return Counter({kind.__name__: counts[kind] for kind in kinds})
+
+
 def shuffle_sends(effects: list[Effect], rng: Random) -> list[Effect]:
     """Draw the order of consecutive sends, but keep the order on each link.
 
     The result does not depend on the order in which the code has visited its ports.
     """
     shuffled = list[Effect]()
-    for are_sends, group in groupby(effects, lambda effect: type(effect) is Send):
+    for kind, group in groupby(effects, type):
         run: list[Any] = list(group)
-        if are_sends:
+        if kind is Send:
             ranks = {port: rng.random() for port in sorted({send.port for send in run})}
             run.sort(key=lambda send: ranks[send.port])
         shuffled += run
