@@ -37,4 +37,6 @@ ADDED_CASES = (
     "[measured] under leader-crash+loss:0.05 n=5",
     "[measured] under leader-crash+loss:0.1 n=5",
     "[measured] under none with initiators=one n=7",
+    "[measured] under none n=16",
+    "[measured] under none n=64",
 )

@@ -144,6 +144,8 @@ def is_redundant(label: str, case: SampledCase) -> bool:
     That is a large first election or a large failover, if an exact case has one.
     `make mutants` needs none of these.
     """
+    if case.is_measured:
+        return label in ALGORITHMS and case.n > MAX_FAILOVER_NODES and not case.has_measured_values
     if label in ALGORITHMS and case.fault == "leader-crash" and case.n > MAX_FAILOVER_NODES:
         return is_exact_case(make_case_scenario(label, case.n, faults=case.scenario(0).faults))
     if label not in ALGORITHMS or case.n not in LARGE_SIZES:

@@ -14,6 +14,7 @@ from bench.trial.network.latency import seconds
 
 BENCH_PROFILE = "default"
 BENCH_NODES = 5  # among which it injects every fault
+BENCH_MOST_NODES = 64  # of its first elections
 BENCH_DELTA = seconds(DEFAULT_CONDITIONS["delta"])
 BENCH_LATENCY: str = DEFAULT_CONDITIONS["latency"]
 EVERY_CUT = "cut:every"  # one trial of each of many faults, and so no sample

@@ -19,7 +19,7 @@ from bench.engines.base.validate_grid import (
     undetectable_crash_reason,
 )
 from bench.regress.sampled.asyncio_cases import choose_stretch, list_asyncio_cases
-from bench.regress.sampled.bench_conditions import BENCH_NODES, list_bench_faults
+from bench.regress.sampled.bench_conditions import BENCH_MOST_NODES, BENCH_NODES, list_bench_faults
 from bench.regress.sampled.cases import (
     DETECTOR_COUNTS,
     HEARTBEATS,
@@ -106,6 +106,10 @@ def list_all_kinds(algorithm: str) -> Iterator[SampledCase]:
     )
 
 
+def is_expensive(algorithm: str) -> bool:
+    return find_algorithm(algorithm).model.pulse is not None or is_program(algorithm)
+
+
 def is_allowed(case: SampledCase) -> bool:
     """Return whether a case can run at all.
 
@@ -113,8 +117,8 @@ def is_allowed(case: SampledCase) -> bool:
     """
     node_class = find_algorithm(case.algorithm)
     model = node_class.model
-    is_expensive = model.pulse is not None or is_program(case.algorithm)
-    if not model.possible_sizes([case.n]) or (is_expensive and case.n > MAX_EXPENSIVE_NODES):
+    is_too_large = case.n > MAX_EXPENSIVE_NODES and is_expensive(case.algorithm)
+    if not model.possible_sizes([case.n]) or is_too_large:
         return False
     if case.detector != Detector.PERFECT and needs_perfect_detector(model):
         return False
@@ -316,29 +320,28 @@ def list_parameter_cases(algorithm: str) -> Iterator[SampledCase]:
 
 
 def list_measured_cases(algorithm: str) -> Iterator[SampledCase]:
-    """Yield the elections of `make bench`, with all measured values together."""
+    """Yield the elections of `make bench`, with all measured values together.
+
+    An algorithm without such values has them too, or the edit that adds one would not be compared.
+    """
     model = find_algorithm(algorithm).model
     # Any graph but a complete one might fall apart without more nodes
     spares = 1 if model.is_on_graph else model.spares(BENCH_NODES)
     for fault in list_bench_faults():
         case = make_measured_case(algorithm, BENCH_NODES, fault)
-        if count_victims(fault) <= spares and not repeats_first_election(case):
+        is_silent = case.is_idle and model.pulse is None
+        if count_victims(fault) <= spares and not is_silent:
             yield case
-    alone = make_measured_case(algorithm, VARIATION_NODES, "none", "initiators=one")
-    if model.start == "any" and alone.has_measured_values:
-        yield alone
+    if model.start == "any":
+        yield make_measured_case(algorithm, VARIATION_NODES, "none", "initiators=one")
+    # A value such as a fan-out may make a difference only among many nodes
+    largest = MAX_EXPENSIVE_NODES if is_expensive(algorithm) else BENCH_MOST_NODES
+    yield make_measured_case(algorithm, largest, "none")
 
 
 def count_victims(fault: str) -> int:
     """Return how many nodes a fault such as `crash:leader/f1/f2` names together."""
     return len(fault.split("/"))
-
-
-def repeats_first_election(case: SampledCase) -> bool:
-    """Return whether a `[measured]` case would only count again what another `none` counts."""
-    if find_algorithm(case.algorithm).model.pulse is not None:
-        return False
-    return case.is_idle or (case.fault == "none" and not case.has_measured_values)
 
 
 def list_property_cases(algorithm: str) -> Iterator[SampledCase]:

@@ -65,7 +65,7 @@ def test_a_case_has_the_conditions_of_its_cell_of_make_bench():
         ("raft", {"crash:leader/f1/f2"}),  # that leaves no majority
         (VOTE, {"crash:leader/f1/f2"}),
         ("bully", {"none:for=1s"}),  # it sends nothing while idle
-        ("ring", {"none:for=1s", "none"}),  # nor has it measured values
+        ("ring", {"none:for=1s"}),  # it has no measured value, but an edit may add one
     ],
 )
 def test_an_algorithm_has_each_fault_that_it_allows_and_that_counts_something_new(algorithm, lacks):
@@ -77,6 +77,20 @@ def test_an_edit_of_a_measured_value_is_compared(tmp_path, monkeypatch, capsys):
     assert regress(source=ROLL, update=True)[0] == 0
     code, said = regress('"a third"', '"a third", measured="on"', source=ROLL)
     assert (code, "Hello: 40 sent, 20 in the baseline" in said) == (1, True), said
+
+
+@pytest.mark.parametrize(("case", "least"), [("[measured] under none n=5", 0), ("[measured] under none n=64", 20)])
+def test_the_first_measured_value_is_compared_also_if_only_many_nodes_feel_it(
+    tmp_path, monkeypatch, capsys, case, least
+):
+    plain = ROLL.replace(', measured="on"', "").replace("self.early and self.careful", f"len(self.ports) > {least}")
+    plain = plain.replace("self.broadcast(", "self.send(self.ports[0], ").replace(
+        "for _", "self.on_hello(0, None)\n        for _"
+    )
+    regress = SmallGate(tmp_path, monkeypatch, capsys, [case])
+    assert regress(source=plain, update=True)[0] == 0
+    code, said = regress('"a third"', '"a third", measured="on"', source=plain)
+    assert (code, "+100.0 %" in said) == (1, True), said
 
 
 def test_two_leaders_with_the_measured_values_are_a_defect(tmp_path, monkeypatch, capsys):
