@@ -105,7 +105,7 @@ def test_an_algorithm_that_the_default_profile_does_not_know_gets_the_most_trial
         if grid.engine == "processes":
             trials[n, fault, grid.initiators] |= dict.fromkeys(grid.algorithms, grid.trials)
     assert all(own["paxos"] == max(own.values()) >= 10 for own in trials.values())
-    assert {(64, "none", "all"), (64, "none", "spread")} <= trials.keys()
+    assert {(64, "none", "all"), (32, "none", "spread")} <= trials.keys()
 
 
 def test_a_stored_run_keeps_the_phases_of_its_seeds():

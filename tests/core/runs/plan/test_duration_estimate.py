@@ -16,6 +16,6 @@ def test_a_size_beyond_the_budget_continues_the_growth_of_the_smaller_ones(expon
     planned = Schedule(choose_settings(options, "default"), {})
     engine = SimpleNamespace(repeatable=False, estimate_seconds=lambda scenario: 1e-6 * scenario.n**exponent)
     monkeypatch.setattr(duration_estimate, "get_engine", lambda _: engine)
-    # The budget suffices for two simulations
-    monkeypatch.setattr(duration_estimate, "time", SimpleNamespace(monotonic=count(0, 0.4).__next__))
+    step = 0.4 * duration_estimate.ESTIMATE_BUDGET  # so that it suffices for two simulations
+    monkeypatch.setattr(duration_estimate, "time", SimpleNamespace(monotonic=count(0, step).__next__))
     assert duration_estimate.Estimate(planned).expected_seconds(planned[2]) == pytest.approx(1e-6 * largest)
