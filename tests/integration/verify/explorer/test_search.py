@@ -261,7 +261,7 @@ def test_an_end_is_judged_whether_or_not_more_might_crash(crashes: int) -> None:
 def test_a_node_may_crash_when_it_has_elected_and_told_nobody() -> None:
     way = follow_schedule(make("lamport", (1, 2), 1, "0"), ["0!", "1<0", "0<1/0", "1?0"])
     happened = [[event.what for event in step.events] for step in way.steps[2:]]
-    assert (happened, way.violation) == ([["receive", "elect", "crash"], ["suspect", "epoch", "elect"]], None)
+    assert (happened, way.violation) == ([["receive", "elect", "crash"], ["suspect", "epoch", "save", "elect"]], None)
 
 
 def test_a_broken_combinator_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
