@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import islice
 from pathlib import Path
-from typing import Any, NamedTuple, get_args, get_type_hints
+from typing import Any, NamedTuple, TypeAlias, get_args, get_type_hints
 
 import pandas as pd
 
@@ -56,7 +56,7 @@ UNREPORTED_COLUMNS = (
 MIN_COMPACT_BYTES = 20_000_000  # of stored rows; smaller runs keep 64 bits
 
 # Some rows of a column. To make a Series of each took a tenth of the time to load a small run
-Chunk = pd.api.extensions.ExtensionArray
+Chunk: TypeAlias = pd.api.extensions.ExtensionArray
 
 
 class IrregularTableError(ElectionBenchError):

@@ -53,6 +53,7 @@ def regress(tmp_path, monkeypatch, capsys):
     def only(fault, n, **options):
         assert fault in asyncio_cases.ASYNCIO_FAULTS
         monkeypatch.setattr(asyncio_cases, "ASYNCIO_FAULTS", {fault: (n,)})
+        monkeypatch.setattr("bench.regress.sampled.grid.list_measured_cases", lambda _: ())
         code, said = run(update=True, **options)
         assert code == 0, said
 
