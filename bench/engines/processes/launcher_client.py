@@ -61,7 +61,6 @@ class LauncherClient(Testbed):
         self.origins = list_origins(algorithms)
         self.ring = False
         self.is_virtual = False
-        self.opened: Opened | None = None
         self.prepared: Open | None = None
         self.guard = start_guard()
         descriptor, self.launcher = launch(self.guard)
@@ -150,7 +149,6 @@ class LauncherClient(Testbed):
         self.n = n
         self.ring = ring
         self.is_virtual = is_virtual
-        self.opened = opened
         return opened
 
     # -- trials: the worker interface of `run_concurrently` -----------------------------------

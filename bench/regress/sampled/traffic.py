@@ -12,12 +12,7 @@ from bench.oracle.theorem_check import sends_only_heartbeats
 from bench.regress.sampled.cases import SampledCase, list_periodic_kinds
 from bench.regress.sampled.grid import add_window
 from bench.regress.sampled.mean_comparison import MeanChange, compare_means, select_decisive
-from bench.regress.sampled.paired_comparison import (
-    Z_THRESHOLD,
-    Pairs,
-    can_pair,
-    pair_trials,
-)
+from bench.regress.sampled.paired_comparison import Z_THRESHOLD, Pairs, can_pair, pair_trials
 from bench.regress.sampled.payload import PAYLOAD
 from bench.regress.sampled.samples import HEARTBEAT_MEASURES, CountSample, Mean, Measure, sum_means
 from bench.trial.scenario import find_algorithm

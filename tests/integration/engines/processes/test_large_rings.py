@@ -27,7 +27,7 @@ def test_on_a_ring_a_node_holds_the_pipes_to_its_neighbours_alone(n: int) -> Non
         opened = engine.open(n, ring=True)
         held = [len(list(Path(f"/proc/{pid}/fd").iterdir())) for pid in opened.pids]
         row, _ = make_row(engine.run(scenario), scenario, "", 0, 0, engine.name)
-        assert engine.opened is opened
+        assert tuple(node.pid for node in engine.observe(scenario).nodes) == opened.pids
     assert held == [5 + len({1 % n, -1 % n})] * n  # the standard ones, claim, its inbox; the neighbours' inboxes
     assert (row.verdict, row.unaccounted) == ("elected", 0)
 

@@ -107,9 +107,8 @@ def test_a_cluster_for_which_there_is_no_room_leaves_nothing_and_the_next_trial_
 def test_nodes_do_not_keep_the_memory_of_the_cluster_before() -> None:
     with LauncherClient(("ring",)) as engine:
         for n in (3, 4):
-            engine.run(Scenario(algorithm="ring", ids=tuple(range(1, n + 1)), seed=1, delta=0.5, horizon=60))
-        assert engine.opened is not None
-        maps = Path(f"/proc/{engine.opened.pids[0]}/maps").read_text()
+            seen = engine.observe(Scenario(algorithm="ring", ids=tuple(range(1, n + 1)), seed=1, delta=0.5, horizon=60))
+        maps = Path(f"/proc/{seen.nodes[0].pid}/maps").read_text()
     assert maps.count("/dev/zero") == 2  # so Linux calls shared memory: here the logs, and stable storage
 
 

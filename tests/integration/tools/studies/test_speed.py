@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
+import psutil
 import pytest
 
 from bench.commands.calibrate import measure_overhead as speed
@@ -136,7 +137,7 @@ def test_memory_is_measured_on_the_nodes_that_replaced_killed_ones(monkeypatch):
         time_burst = speed.time_burst
 
         def kill_a_node_first(*arguments):
-            os.kill(engine.opened.pids[0], signal.SIGKILL)
+            os.kill(psutil.Process(engine.launcher).children()[0].pid, signal.SIGKILL)
             return time_burst(*arguments)
 
         monkeypatch.setattr(speed, "time_burst", kill_a_node_first)
