@@ -40,7 +40,6 @@ from bench.trial.failure_detector import Detector
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import parse_joined
 from bench.trial.network.graph_families import GRAPHS
-from bench.trial.resolve import runs_asyncio
 from bench.trial.scenario import find_algorithm, handles_recovery, is_program
 
 SERIES_FAULTS = ("none", "leader-crash")
@@ -162,10 +161,8 @@ def add_window(case: SampledCase) -> SampledCase:
         times.insert(0, 0)  # its only injection is its end
     window = times[-1] - times[0] + WINDOW_TIMEOUTS * scenario.own_heartbeat.timeout
     period = scenario.own_heartbeat.period
-    periods: float = max(1, round(window / period))
-    if runs_asyncio(scenario.node_class):
-        # Its period is not exact. A window that ends at a heartbeat would take jitter for a rise
-        periods += 0.5
+    # A window that ends at a heartbeat would take jitter in the period for a rise
+    periods = max(1, round(window / period)) + 0.5
     return replace(case, window=round(periods * period, 9))
 
 

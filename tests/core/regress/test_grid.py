@@ -59,11 +59,18 @@ def test_a_case_without_a_leader_is_left_out_with_its_reason(tmp_path):
 
 def test_heartbeats_count_for_a_fixed_time_whatever_the_timeout(tmp_path):
     case = add_window(SampledCase(write_edited(tmp_path, "vrrp"), 2, "leader-crash"))
-    assert count_messages(sample(case)) == 8  # one Advert in each period of two timeouts
+    assert count_messages(sample(case)) == 9  # one Advert at once, and one after each period of two timeouts
     patient = write_edited(tmp_path / "patient", "vrrp", "(3 + skew)", "(9 + skew)", "4 * INTERVAL", "10 * INTERVAL")
     assert sample(replace(case, algorithm=patient)).counts == sample(case).counts
     hasty = write_edited(tmp_path / "hasty", "vrrp", "INTERVAL = 2", "INTERVAL = 1")
-    assert count_messages(sample(replace(case, algorithm=hasty))) == 16
+    assert count_messages(sample(replace(case, algorithm=hasty))) == 17
+
+
+def test_jitter_in_the_period_moves_no_heartbeat_across_the_end_of_the_window(tmp_path):
+    case = add_window(SampledCase(write_edited(tmp_path, "vrrp"), 2, "leader-crash"))
+    jitter = '"advert", INTERVAL)', '"advert", INTERVAL * self.rng.uniform(0.98, 1.02))'
+    edited = replace(case, algorithm=write_edited(tmp_path / "jitter", "vrrp", *jitter))
+    assert sample(edited).counts["Advert"] == sample(case).counts["Advert"]
 
 
 def test_fewer_messages_are_not_better_without_a_leader():

@@ -98,7 +98,7 @@ def test_a_cheaper_worst_case_is_not_better_beside_a_slower_failover():
 def test_fewer_messages_under_loss_are_not_better_beside_a_slower_failover(make_gate):
     regress = make_gate(edits.RAFT, "under loss:0.3 n=6")
     regress(update=True)
-    assert regress(*edits.HESITATES)[1].endswith("PASS: 1 case: 1 better\n")
+    assert "PASS: 1 case: 1 better" in regress(*edits.HESITATES)[1]
     regress = make_gate(edits.RAFT, "under loss:0.3 n=6", CRASH)
     regress(update=True)
     assert "PASS: 2 cases: 2 unchanged; longer downtime in 1 case" in regress(*edits.HESITATES)[1]
@@ -121,7 +121,7 @@ def test_a_storm_during_a_failover_fails(make_gate, source, storm, kind):
     code, said = regress(*storm)
     assert said.endswith("FAIL: 2 cases: 1 worse, 1 unchanged\n")
     assert f"WORSE mine.py:Mine {CRASH}: {kind}: " in said
-    before, now = re.search(r"after a leader crash, in \d+ δ +4 +heartbeats +([\d.]+) +([\d.]+)", said).groups()
+    before, now = re.search(r"after a leader crash, in [\d.]+ δ +4 +heartbeats +([\d.]+) +([\d.]+)", said).groups()
     assert (code, float(now) > 1.1 * float(before)) == (1, True)
 
 
@@ -162,7 +162,7 @@ def test_fewer_heartbeats_are_better_only_without_a_fault(make_gate):
     _, said = regress(*edits.OMEGA_FEWER)
     assert "moved mine.py:Mine under none n=4" in said
     assert "PASS: 2 cases: 1 better, 1 unchanged;" in said
-    assert re.search(r"after a leader crash, in 8 δ +4 +heartbeats +72 +[\d.]+ .* no clear rise in rate", said)
+    assert re.search(r"after a leader crash, in 8.5 δ +4 +heartbeats +72.9 +[\d.]+ .* no clear rise in rate", said)
 
 
 def test_a_larger_heartbeat_is_named(make_gate):
@@ -171,7 +171,7 @@ def test_a_larger_heartbeat_is_named(make_gate):
     only_heartbeats = edits.add_method("send_heartbeats(self): self.size = 201; super().send_heartbeats()")
     _, said = regress('"x"', '"x" * self.size', *edits.add_to_init("self.size = 1"), *only_heartbeats)
     assert "WORSE mine.py:Mine under none n=4: payload bytes of Heartbeat: " in said
-    assert re.search(r"first election, in 20 δ +4 +heartbeat bytes", said)
+    assert re.search(r"first election, in 21.25 δ +4 +heartbeat bytes", said)
 
 
 def test_an_older_baseline_passes_and_an_update_adds_what_it_lacks(make_gate):
