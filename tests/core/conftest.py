@@ -1,9 +1,11 @@
-"""Let the runs of these tests simulate in the test's own process."""
+"""Spare the runs of these tests the work that only a real run needs."""
 
 from collections.abc import Iterator
+from functools import cache
 
 import pytest
 
+from bench._support.host import node_capacity
 from bench.engines.simulate import engine
 from bench.engines.simulate.engine import should_run_inline
 from bench.trial import handlers_apart
@@ -19,6 +21,14 @@ def no_workers() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(engine, "should_run_inline", lambda _: True)
         patch.setattr(handlers_apart, "origins", {})
+        yield
+
+
+@pytest.fixture(scope="package", autouse=True)
+def same_limits() -> Iterator[None]:
+    """Read the machine's limits once, and not for each size of each grid."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(node_capacity, "read_limits", cache(node_capacity.read_limits))
         yield
 
 

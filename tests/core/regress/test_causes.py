@@ -45,7 +45,7 @@ PARTITION = "under partition:leader-alone,for=40ms n=3"
 
 
 @pytest.fixture
-def make_gate(tmp_path, monkeypatch, capsys):
+def make_gate(tmp_path, monkeypatch, capsys, shared_trials):
     return lambda *cases: SmallGate(tmp_path, monkeypatch, capsys, cases)
 
 

@@ -34,7 +34,7 @@ CASE = "mine.py:LCR under none n=5"
 
 
 @pytest.fixture
-def make_gate(tmp_path, monkeypatch, capsys):
+def make_gate(tmp_path, monkeypatch, capsys, shared_trials):
     return lambda *cases: SmallGate(tmp_path, monkeypatch, capsys, cases)
 
 

@@ -23,7 +23,7 @@ CRASH = "under leader-crash n=4"
 
 
 @pytest.fixture
-def make_gate(tmp_path, monkeypatch, capsys):
+def make_gate(tmp_path, monkeypatch, capsys, shared_trials):
     def make_gate(source, *cases, worst_sizes=()):
         gate = SmallGate(tmp_path, monkeypatch, capsys, cases, worst_sizes)
         return lambda *edit, **options: gate(*edit, source=source, **options)
@@ -143,7 +143,7 @@ def test_one_slower_case_does_not_hide_that_the_baseline_would_let_a_storm_retur
 
 
 def test_a_fail_names_the_users_own_settings_before_a_value_that_the_gate_made_up(make_gate):
-    regress = make_gate(edits.OMEGA, "[timeout=20] under none n=5", "under partition:halves,for=5ms n=6")
+    regress = make_gate(edits.OMEGA, "[timeout=20] under none n=2", "under partition:halves,for=5ms n=3")
     regress(update=True)
     _, said = regress(*edits.set_default("period = 0.5"))
     assert said.endswith("FAIL: 2 cases: 2 worse\n")

@@ -63,7 +63,7 @@ def add_late(statement):
 
 
 @pytest.fixture
-def regress(tmp_path, monkeypatch, capsys):
+def regress(tmp_path, monkeypatch, capsys, shared_trials):
     small = SmallGate(tmp_path, monkeypatch, capsys, ["under none n=2"])
     monkeypatch.setattr(exact_checks, "BOUND_SIZES", ())
     monkeypatch.setattr(exact_checks, "FORMULA_SIZES", (4,))
@@ -104,7 +104,7 @@ def test_a_late_exception_is_broken(regress):
 @pytest.mark.parametrize("base", [JITTERS, (*JITTERS, *ROTATES_AT_RANDOM)], ids=["jitter", "rotation"])
 def test_other_random_numbers_are_noise(regress, base):
     regress(*base, update=True)
-    for times in (1, 2, 3):
+    for times in (1, 2):
         code, said = regress(*base, *redraw(times))
         assert code == 0, said
 

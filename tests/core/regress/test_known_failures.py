@@ -44,7 +44,7 @@ AMONG_THREE = "survivors == 3 and chance < 0.2"
 
 
 @pytest.fixture
-def make_gate(tmp_path, monkeypatch, capsys):
+def make_gate(tmp_path, monkeypatch, capsys, shared_trials):
     def make_gate(*cases, searched_trials=20):
         monkeypatch.setattr(failure_record, "SEARCHED_TRIALS", searched_trials)
         gate = SmallGate(tmp_path, monkeypatch, capsys, cases)

@@ -101,7 +101,7 @@ def test_a_case_that_never_varied_is_exact_unless_the_random_numbers_have_shifte
 
 
 @pytest.fixture
-def regress(tmp_path, monkeypatch, capsys):
+def regress(tmp_path, monkeypatch, capsys, shared_trials):
     regress = SmallGate(tmp_path, monkeypatch, capsys, ["under none n=5"])
     regress(update=True)
     return regress

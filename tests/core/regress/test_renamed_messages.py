@@ -20,7 +20,7 @@ def rename(source, **names):
 
 
 @pytest.fixture
-def regress(tmp_path, monkeypatch, capsys):
+def regress(tmp_path, monkeypatch, capsys, shared_trials):
     regress = SmallGate(tmp_path, monkeypatch, capsys, CASES)
     regress(update=True)
     return regress

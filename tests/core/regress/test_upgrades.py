@@ -19,7 +19,7 @@ OLD, ADDED = "under none n=4", "under none n=6"
 
 
 @pytest.fixture
-def make_gate(tmp_path, monkeypatch, capsys):
+def make_gate(tmp_path, monkeypatch, capsys, shared_trials):
     return lambda *cases, worst_sizes=(): SmallGate(tmp_path, monkeypatch, capsys, cases, worst_sizes)
 
 

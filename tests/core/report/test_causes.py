@@ -10,11 +10,10 @@ from bench.report.data.load import load_results
 from bench.report.page.embedded_traces import list_played
 from bench.report.plots.critical_paths import COLOURS
 from bench.report.plots.figure_spec import Place
-from bench.report.plots.render import list_figures
 from bench.runs.storage.reader import stored_events
 from bench.trial.critical_path.parts import PartKind
 from tests import ROOT
-from tests.helpers.figures import list_shown
+from tests.helpers.figures import SPECS, list_shown
 from tests.helpers.in_process import succeed
 
 USUAL = {"profile": "default", "engine": "simulate", "trials": 5}
@@ -26,8 +25,7 @@ def bench(small_bench):
 
 
 def draw(results, stem):
-    (figure,) = (spec.plot(part) for spec, part in list_figures(results) if spec.stem == stem)
-    return figure
+    return SPECS[stem].plot(SPECS[stem].select(results))
 
 
 def list_titles(figure):

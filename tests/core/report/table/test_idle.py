@@ -4,10 +4,9 @@ import pytest
 
 from bench import api
 from bench.report.compare.paired_cells import overlay_runs
-from bench.report.data.load import load_results
 from bench.report.data.measures import SPURIOUS
 from bench.report.table.findings import list_findings
-from bench.report.table.grids import Entry, Grid
+from bench.report.table.grids import Grid
 from bench.report.table.overview import make_overview
 from bench.report.text.summary_csv import tabulate_summary
 from bench.report.text.text_blocks import list_blocks
@@ -105,18 +104,6 @@ def test_the_profiles_watch_each_algorithm_for_the_tables_alone(profile):
     grids = [it for it in choose_settings({}, profile).grids if "none:for=1s" in it.faults]
     assert {name for grid in grids for name in grid.algorithms} == set(read_profile(profile)["algorithms"])
     assert {(grid.nodes, grid.section) for grid in grids} == {((5,), "tables")}
-
-
-def test_the_idle_trials_of_make_bench_change_nothing_else(small_bench):
-    def read(run):
-        entries = [it for it in list_blocks(run, is_brief=True) if not isinstance(it, Grid)]
-        others = [it for it in entries if not (isinstance(it, Entry) and it.text.startswith(("Idle", "--delta")))]
-        return others, [it for it in make_overview(run.textbook).grid.columns if it.group != "Idle"]
-
-    run = load_results(small_bench)
-    is_idle = run.trials["fault_spec"] == "none:for=1s"
-    assert is_idle.any()
-    assert read(run) == read(run.select(~is_idle))
 
 
 @pytest.mark.parametrize(

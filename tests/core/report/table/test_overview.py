@@ -48,6 +48,17 @@ def list_remarks(run):
     return [block.text for block in list_blocks(run, is_brief=True) if isinstance(block, Entry)]
 
 
+def test_the_idle_trials_of_make_bench_change_nothing_else(results):
+    def read(run):
+        entries = [it for it in list_blocks(run, is_brief=True) if not isinstance(it, Grid)]
+        others = [it for it in entries if not (isinstance(it, Entry) and it.text.startswith(("Idle", "--delta")))]
+        return others, [it for it in make_overview(run.textbook).grid.columns if it.group != "Idle"]
+
+    is_idle = results.trials["fault_spec"] == "none:for=1s"
+    assert is_idle.any()
+    assert read(results) == read(results.select(~is_idle))
+
+
 @pytest.mark.parametrize(("name", "label"), [("raft", "Raft"), ("chang_roberts", "Chang–Roberts*")])
 def test_a_row_of_make_bench_follows_from_its_trials(results, name, label):
     own = results.trials.query("algorithm == @name and n == 5")
