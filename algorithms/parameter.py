@@ -41,8 +41,10 @@ class Parameter(msgspec.Struct, frozen=True):
     def __post_init__(self) -> None:
         if self.measured is None:
             return
+        text = str(self.measured)  # users write `measured=2`, as they do the default
+        msgspec.structs.force_setattr(self, "measured", text)
         try:
-            self.parse(self.measured)
+            self.parse(text)
         except ValueError:
             problem = f"measured cannot be {self.measured!r}"
             raise TypeError(f"{problem}; the parameter accepts {self.accepts}") from None

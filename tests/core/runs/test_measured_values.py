@@ -99,6 +99,10 @@ def test_the_summary_names_those_of_a_users_class(tmp_path):
     assert not list(describe_measured_values(textbook))
 
 
+def test_a_measured_value_may_be_written_as_a_number():
+    assert number(3, 1, "how long to wait", measured=5).measured == "5"
+
+
 def test_a_value_that_the_parameter_refuses_cannot_be_declared():
     with pytest.raises(TypeError, match=r"measured cannot be '0.5'; the parameter accepts a number >= 1"):
         number(3, 1, "how long to wait", measured="0.5")
