@@ -44,7 +44,6 @@ from bench.regress.idle_trials import (
     IDLE_NODES,
     IDLE_PERIODS,
     count_heartbeats,
-    count_idle,
     measure_settling,
     prolong,
     run_idle,
@@ -227,14 +226,13 @@ def check_idle(algorithm: str) -> Iterator[ExactMeasurement]:
     if unstable := measure_settling(first).unstable:
         yield replace(measured, lapse=unstable, rerun=replay_command(first, "simulate"))
         return
-    scenario, execution = run_idle(scenario)
+    scenario, execution, idle = run_idle(scenario)
     during = f"in {IDLE_PERIODS:,} heartbeat periods in which nothing fails"
     wrong = list[str]()
     if execution.monitor.violations:
         wrong.append(f"safety violation {during}: {name_violation(model.safety == 'lease')}")
     if failure := describe_failure(execution, scenario):
         wrong.append(f"{during}, elections {failure}")
-    idle = count_idle(execution)
     yield replace(
         measured,
         messages=idle.messages,

@@ -2,9 +2,11 @@
 
 Random timers can make such a count vary, and a baseline holds only one trial. So a count that
 differs from the baseline's is measured again with other seeds, whose spread says what is noise.
+An edit may also remove the jitter, so the baseline holds the spread of its own heartbeats.
 """
 
 from collections.abc import Sequence
+from math import sqrt
 from statistics import fmean, stdev
 
 from msgspec.structs import replace
@@ -12,7 +14,15 @@ from msgspec.structs import replace
 from bench._support.plural import pluralize
 from bench.oracle.checked_simulation import CheckedSimulator
 from bench.regress.case_result import Move
-from bench.regress.idle_trials import IDLE_CASE, IDLE_PERIODS, count_heartbeats, count_idle, reseed
+from bench.regress.idle_trials import (
+    COUNTED_PERIODS,
+    IDLE_CASE,
+    IDLE_PERIODS,
+    IdleCounts,
+    count_heartbeats,
+    count_idle,
+    reseed,
+)
 from bench.regress.measurements import ExactMeasurement, HeartbeatMeasurement, IdleMeasurement
 from bench.regress.sampled.samples import Measure
 from bench.regress.stored_cases import StoredCases
@@ -41,8 +51,18 @@ def add_baseline(measured: ExactMeasurement, stored: StoredCases) -> ExactMeasur
         if measured.is_late and not stored.would_have_run(IDLE_CASE):
             return replace(measured, before=None, not_compared=COUNTED_EARLY)
         others = (count_heartbeats(it).messages for it in reseed(measured.scenario, OTHER_SEEDS))
-        return replace(measured, others=tuple(others))
+        chance = _measure_chance(measured.before, stored.idle)
+        return replace(measured, others=tuple(others), chance=chance)
     return measured
+
+
+def _measure_chance(messages: int, idle: IdleCounts | None) -> float:
+    """Return by how much jitter may have moved the baseline's count of ten periods."""
+    if idle is None or not idle.spread or not idle.heartbeats:
+        return 0.0
+    fraction = idle.spread / idle.heartbeats * sqrt(IDLE_PERIODS / COUNTED_PERIODS)
+    # However small the jitter is, it can move one heartbeat out of the ten periods
+    return messages * (NOISE_DEVIATIONS * fraction + 1 / (COUNTED_PERIODS - 1))
 
 
 def is_noise(measured: ExactMeasurement) -> bool:
@@ -51,6 +71,8 @@ def is_noise(measured: ExactMeasurement) -> bool:
         return False
     assert measured.before is not None
     assert measured.messages is not None
+    if abs(measured.messages - measured.before) <= measured.chance:
+        return True
     return not _has_moved(measured.before, measured.messages, measured.others)
 
 
@@ -73,7 +95,8 @@ def describe_idle_move(measured: IdleMeasurement) -> Move:
     counts = [it.heartbeats for it in measured.others]
     rise = now.heartbeats - before.heartbeats
     (is_replacement,) = mark_replacements([rise], [before.messages - now.messages])
-    is_compared = not (before.elections or is_replacement)
+    is_chance = abs(rise) <= slack + NOISE_DEVIATIONS * before.spread
+    is_compared = not (before.elections or is_replacement or is_chance)
     if is_compared and _has_moved(before.heartbeats, now.heartbeats, counts, slack):
         sent = f"{before.heartbeats:,} -> {now.heartbeats:,} heartbeats"
         moves.append(Move([sent], rise > 0, Measure.HEARTBEATS))

@@ -1,5 +1,6 @@
 """Count what an algorithm with its own heartbeats sends while nothing fails."""
 
+from statistics import stdev
 from typing import Annotated, NamedTuple
 
 import msgspec
@@ -23,12 +24,13 @@ MAX_EVENTS = 10 * RUNAWAY_EVENTS
 Count = Annotated[int, msgspec.Meta(ge=0, le=10**15)]
 
 
-class IdleCounts(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class IdleCounts(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """What a cluster did in `IDLE_PERIODS` after it had settled."""
 
     messages: Count  # without heartbeats
     heartbeats: Count
     elections: Count  # how often a node became the leader
+    spread: Annotated[float, msgspec.Meta(ge=0)] = 0.0  # of the heartbeats, between seeds
 
 
 class Heartbeats(NamedTuple):
@@ -88,19 +90,23 @@ def reseed(scenario: Scenario, count: int) -> list[Scenario]:
     return [replace(scenario, seed=seed) for seed in seeds]
 
 
-def run_idle(first: Scenario) -> tuple[Scenario, Execution]:
+def run_idle(first: Scenario) -> tuple[Scenario, Execution, IdleCounts]:
     """Return the first of a few idle trials that sends more than heartbeats, or else the first.
 
     One trial without an election would say little about a leader that resigns at random.
     """
     execution = CheckedSimulator().run(first)
-    if count_idle(execution).messages or execution.stop not in COMPLETE:
-        return first, execution
+    idle = count_idle(execution)
+    if idle.messages or execution.stop not in COMPLETE:
+        return first, execution, idle
+    heartbeats = [idle.heartbeats]
     for scenario in reseed(first, IDLE_SEEDS - 1):
         other = CheckedSimulator().run(scenario)
-        if count_idle(other).messages:
-            return scenario, other
-    return first, execution
+        counts = count_idle(other)
+        if counts.messages:
+            return scenario, other, counts
+        heartbeats.append(counts.heartbeats)
+    return first, execution, replace(idle, spread=round(stdev(heartbeats), 1))
 
 
 def count_idle(execution: Execution) -> IdleCounts:

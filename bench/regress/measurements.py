@@ -76,6 +76,7 @@ class HeartbeatMeasurement(StableMeasurement, frozen=True, kw_only=True):
 
     is_late: bool = False  # whether the gate had to wait for a stable leader
     others: tuple[int, ...] = ()  # with other seeds, if the count differs from the baseline's
+    chance: float = 0.0  # the messages by which jitter may have moved the baseline's count
 
 
 class IdleMeasurement(StableMeasurement, frozen=True, kw_only=True):

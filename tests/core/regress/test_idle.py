@@ -109,6 +109,12 @@ def test_other_random_numbers_are_noise(regress, base):
         assert code == 0, said
 
 
+def test_removing_the_jitter_is_no_rise(regress):
+    regress(*JITTERS, update=True)
+    assert read_baseline(BASELINE).entries[TEN_PERIODS] == 27, "by chance, nine heartbeats to three followers"
+    assert regress()[0] == 0
+
+
 def test_a_longer_wait_for_the_first_election_changes_no_count(regress):
     regress(update=True)
     assert "PASS: 3 cases: 3 unchanged" in regress(*WAITS)[1]
