@@ -94,7 +94,7 @@ def test_the_figure_names_settings_without_a_theorem(tmp_path: Path) -> None:
     ],
 )
 def test_one_initiator_meets_the_mean(tmp_path: Path, algorithm: str, parameters: list[str]) -> None:
-    trials = 10 if algorithm in ("raft", "omega") else 150
+    trials = 10 if algorithm in ("raft", "omega") else 300
     results = simulate(tmp_path / "run", algorithm, "none", nodes=5, trials=trials, initiators="one", param=parameters)
     messages = results.trials["messages"]
     best, mean, worst = read_cases(results).loc[5]
