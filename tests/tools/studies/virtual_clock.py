@@ -61,9 +61,10 @@ def list_rows(trials: pd.DataFrame, expected: pd.DataFrame, label: str) -> Itera
         yield [f"{n} nodes, {label}", *cells]
 
 
-def count_equal(real: pd.DataFrame, simulated: pd.DataFrame, columns: list[str]) -> int:
-    is_equal = real[columns].to_numpy() == simulated.loc[real.index, columns].to_numpy()
-    return int(is_equal.all(axis=1).sum())
+def list_differing(real: pd.DataFrame, simulated: pd.DataFrame, columns: list[str]) -> pd.DataFrame:
+    """Return the real trials that differ from their simulation in one of these columns."""
+    differs = real[columns].to_numpy() != simulated.loc[real.index, columns].to_numpy()
+    return real.loc[differs.any(axis=1), columns]
 
 
 def main() -> int:
@@ -73,15 +74,19 @@ def main() -> int:
         busy = run_crashes([n for n in TRIALS if n <= MAX_BUSY_NODES], "processes")
 
     real = pd.concat([idle, busy])
-    verdicts = count_equal(real, simulated, VERDICT)
-    counts = count_equal(real, simulated, ["messages"])
+    other_verdicts = list_differing(real, simulated, VERDICT)
+    verdicts = len(real) - len(other_verdicts)
+    counts = len(real) - len(list_differing(real, simulated, ["messages"]))
     heads = ["downtime, ms", *map(algorithm_label, idle.index.unique("algorithm"))]
     table = format_table(heads, [*list_rows(idle, simulated, "idle"), *list_rows(busy, idle, "busy")])
     agreement = f"Of {len(real)} trials, {verdicts} have the simulator's verdict, and {counts} its message count."
     text = f"{table}\n\n{agreement} Measured on {count_cores()} cores of {cpu_name()}.\n"
     print(text)
     rewrite_section(PAGE, "virtual-clock", text)
-    return int(verdicts < len(real))
+    if other_verdicts.empty:
+        return 0
+    print(f"These trials end otherwise than in the simulator:\n{other_verdicts.to_string()}")
+    return 1
 
 
 if __name__ == "__main__":
