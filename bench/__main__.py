@@ -5,7 +5,7 @@ import sys
 from contextlib import ExitStack, suppress
 
 from bench._support.host.guard import guard_command
-from bench._support.process_setup import interrupt_on_termination, set_up_process
+from bench._support.process_setup import handle_termination, interrupt, set_up_process
 from bench.commands.exit_codes import (
     DISK_ERRNOS,
     classify_error,
@@ -19,7 +19,7 @@ def main() -> None:
     set_up_process()
     with ExitStack() as end:
         try:
-            interrupt_on_termination()
+            handle_termination(interrupt)
             end.enter_context(guard_command())
             sys.exit(run_cli())
         except KeyboardInterrupt:

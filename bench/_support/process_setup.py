@@ -7,6 +7,7 @@ import os
 import signal
 import sys
 import warnings
+from collections.abc import Callable
 
 from bench._support.host.children import reset_sigchld
 from bench._support.host.platforms import IS_WINDOWS
@@ -56,11 +57,11 @@ def set_up_process() -> None:
     reset_sigchld()
 
 
-def interrupt_on_termination() -> None:
-    """Let each termination signal act like Ctrl-C, except those that `nohup` has us ignore."""
+def handle_termination(handler: Callable[[int, object], None]) -> None:
+    """Set the handler of Ctrl-C and all other termination signals that `nohup` has left to us."""
     for one in TERMINATION_SIGNALS:
         if signal.getsignal(one) is not signal.SIG_IGN:
-            signal.signal(one, interrupt)
+            signal.signal(one, handler)
 
 
 def interrupt(_signal: int, _frame: object) -> None:

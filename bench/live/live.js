@@ -94,6 +94,14 @@ nodes.forEach(({ group, disc, id }, position) => {
     }
   });
 });
+// The second click of a double click would undo the first, or strike again
+addEventListener(
+  "click",
+  event => {
+    if (event.detail > 1 && event.target.closest(".node, button")) event.stopPropagation();
+  },
+  { capture: true },
+);
 addEventListener("keydown", event => {
   if (event.ctrlKey || event.altKey || event.metaKey || event.repeat) return;
   const button = [...document.querySelectorAll("#acts button:not([hidden])")].find(
@@ -113,13 +121,13 @@ views.addEventListener("error", disconnect);
 let watchdog; // a connection may also fall silent without an error
 
 function disconnect() {
-  showConnection(false, "No connection. If the command has ended, start it again.");
+  showConnection(false, NO_CONNECTION);
   rearranged();
 }
 
 function showConnection(isConnected, error) {
   isRunning = isConnected && !error;
-  Object.assign($("#over"), { textContent: error, hidden: !error });
+  showAlert(error);
   document.body.classList.toggle("stopped", !isRunning);
   for (const button of document.querySelectorAll("#acts button"))
     button.disabled = button.id === "again" ? !isConnected : !isRunning;
@@ -133,8 +141,9 @@ function receive(news) {
   view = read(news);
   ahead = performance.now() - view.now;
   clearTimeout(watchdog);
-  watchdog = setTimeout(disconnect, 3 * 1000 * keepalive);
-  showConnection(true, view.error);
+  if (view.is_last) views.close();
+  else watchdog = setTimeout(disconnect, 3 * 1000 * keepalive);
+  showConnection(!view.is_last, view.error);
   for (const input of document.querySelectorAll("#pace input"))
     input.checked = input.value === view.pace;
   for (const message of view.sent.slice(-150)) launch(message);
@@ -184,14 +193,11 @@ function rearranged() {
   links.replaceChildren();
   if (service) return linkToService();
   const cut = new Set(view.cuts.map(([a, b]) => a * n + b));
-  for (let a = 0; a < n && !crowd; a++)
-    for (let b = a + 1; b < n; b++) {
-      if (view.nodes[a].state === "down" || view.nodes[b].state === "down") continue;
-      draw(links, "path", {
-        d: `M${nodes[a].x} ${nodes[a].y}L${nodes[b].x} ${nodes[b].y}`,
-        class: cut.has(a * n + b) ? "cut" : "link",
-      });
-    }
+  for (const [a, b] of view.links)
+    draw(links, "path", {
+      d: `M${nodes[a].x} ${nodes[a].y}L${nodes[b].x} ${nodes[b].y}`,
+      class: cut.has(a * n + b) ? "cut" : "link",
+    });
 }
 
 function linkToService() {

@@ -4,7 +4,7 @@ import os
 import re
 import webbrowser
 from collections.abc import Mapping
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +13,7 @@ import msgspec
 
 from bench._support.host.marks import unmarked
 from bench._support.host.platforms import IS_MACOS, IS_WINDOWS
+from bench._support.process_setup import handle_termination
 from bench._support.shell_commands import format_command
 from bench.errors import BadInputError
 from bench.live.private_http_server import PageResponse, PageServer, RequestRefusedError
@@ -93,14 +94,16 @@ def show_live(options: Mapping[str, Any], out: str | None, port: int, browse: bo
     recorder = RunRecorder(out) if out else None
     session = LiveSession(options, keep=recorder.append if recorder else None)
     minutes = f"{IDLE_TIMEOUT_S / 60:g} minutes"
-    with ExitStack() as end:
+    handle_termination(session.interrupt)
+    with suppress(KeyboardInterrupt), ExitStack() as end:
         server: PageServer | None = None
-        # `run` yields each trial once it has begun, and returns after an interrupt. The page shows
-        # a trial, so the server starts with the first
+        # `run` yields each trial once it has begun. The page shows a trial, so the server starts
+        # with the first
         for _ in session.run():
             if server is not None:  # a later trial, on the same page
                 continue
             server = end.enter_context(start_server(session, port))
+            end.callback(session.close)
             click.echo(f"{server.address}\nCtrl-C stops it, as do {minutes} without a viewer.")
             if browse:
                 open_page(server)

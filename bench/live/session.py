@@ -9,7 +9,9 @@ import msgspec
 from msgspec.structs import replace
 
 from algorithms.model import Model, Position
+from bench._support.process_setup import interrupt
 from bench.engines.base.interface import Finished, LiveTrial, Settings
+from bench.engines.base.overlay import bound_messages
 from bench.engines.base.validate_grid import needs_perfect_detector
 from bench.live.view_model import LiveViewModel
 from bench.runs.engine_registry import get_engine
@@ -26,12 +28,10 @@ IDLE_TIMEOUT_S = 600.0  # the session ends after this long without a viewer
 POLL_INTERVAL_S = 0.2  # between checks for viewers' requests
 KEEPALIVE_INTERVAL_S = 5.0  # between views while nothing happens
 SLOW_HOP = 0.4  # seconds per hop in slow motion
-# Options of the trials at each pace
-PACES = {
-    "real": {},
-    "slow": {"delta": "500ms", "latency": f"{SLOW_HOP * 1000:g}ms"},
-}
+SLOW_MARGIN = 0.1  # seconds by which δ exceeds the slowest message in slow motion
 TRIAL_ENDED = "The trial has ended. Start a new election."
+COMMAND_ENDED = "The command has ended. Start it again for a new election."
+FAREWELL_TIMEOUT_S = 1.0  # for the viewers to get the last view
 # The requests that mean the leader unless they name a node
 LEADER_VERBS = {"crash": "crash", "pause": "pause", "cut": "isolate"}
 # The system model of a real system is unknown. So are its terms, and no safety property is checked
@@ -41,7 +41,7 @@ UNKNOWN_MODEL = Model("complete", "asynchronous", "reliable", "crash", safety="e
 class ViewerRequest(msgspec.Struct, forbid_unknown_fields=True):
     """An action that a viewer requests."""
 
-    # crash, pause, cut, halves or back; or a key of `PACES`, to restart at that pace
+    # crash, pause, cut, halves or back; or `real` or `slow`, to restart at that pace
     what: str
     node: Position | None = None  # the target; None means the leader, or all nodes for `back`
 
@@ -82,7 +82,11 @@ class LiveSession:
         self.viewers = 0
         self.last_viewer_left = time.monotonic()  # monotonic seconds
         self.error = ""  # why the trial has ended; empty while it runs
+        self.is_over = False  # whether the last view has been published
         self.parts = dict[str, int]()  # the `Injection.part` of each fault so far
+
+        self.is_starting = True  # whether no trial is there that an interrupt could lose
+        self.is_interrupted = False
         # The current trial and its view model, both set by `run`
         self.trial: LiveTrial
         self.view_model: LiveViewModel
@@ -92,21 +96,34 @@ class LiveSession:
     def run(self) -> Generator[LiveTrial, None, None]:
         """Run trials, and yield each when it has started.
 
-        Stops on an interrupt, or after `IDLE_TIMEOUT_S` without a viewer.
+        Stops after `interrupt`, or after `IDLE_TIMEOUT_S` without a viewer.
         """
-        while not self.is_abandoned():
+        while not self.is_ending():
             self.pace = self.next_pace or self.pace
             self.next_pace = None
             with self.engine.run_interactive(self.paces[self.pace]) as trial:
+                self.is_starting = False
                 self.begin(trial)
                 yield trial
-                try:
-                    self.watch(trial)
-                except KeyboardInterrupt:  # the usual end
-                    self.end("The command has ended. Start it again for a new election.")
-                    self.store(trial)
-                    return
+                self.watch(trial)
                 self.store(trial)
+            self.is_starting = True
+
+    def interrupt(self, signal: int, frame: object) -> None:
+        """Handle a termination signal: end once the trial is stored, or else at once.
+
+        An exception could strike in the middle of reading or storing the trial.
+        """
+        self.is_interrupted = True
+        if self.is_starting:
+            interrupt(signal, frame)
+
+    def close(self) -> None:
+        """Tell all viewers that the command has ended, and wait until they have heard it."""
+        with self.changed:
+            self.is_over = True
+            self.end(COMMAND_ENDED)
+            self.changed.wait_for(lambda: not self.viewers, FAREWELL_TIMEOUT_S)
 
     def begin(self, trial: LiveTrial) -> None:
         """Show a new trial to all viewers."""
@@ -139,10 +156,13 @@ class LiveSession:
         """Return whether there has been no viewer for `IDLE_TIMEOUT_S`."""
         return not self.viewers and time.monotonic() > self.last_viewer_left + IDLE_TIMEOUT_S
 
+    def is_ending(self) -> bool:
+        return self.is_interrupted or self.is_abandoned()
+
     def watch(self, trial: LiveTrial) -> None:
-        """Follow a trial until a viewer restarts it or the session is abandoned."""
+        """Follow a trial until a viewer restarts it or the session ends."""
         shown = time.monotonic()
-        while not self.next_pace and not self.is_abandoned():
+        while not self.next_pace and not self.is_ending():
             events = trial.read(POLL_INTERVAL_S)
             if events is None:  # it has ended
                 if not self.error:
@@ -159,7 +179,7 @@ class LiveSession:
     def publish(self) -> None:
         """Send the current view to all viewers."""
         view = msgspec.to_builtins(self.view_model.show(time.monotonic_ns()))
-        view |= {"pace": self.pace, "error": self.error}
+        view |= {"pace": self.pace, "error": self.error, "is_last": self.is_over}
         self.view = msgspec.json.encode(view)
         self.number += 1
         self.changed.notify_all()
@@ -169,21 +189,24 @@ class LiveSession:
     def follow(self) -> Iterator[bytes]:
         """Yield the current and all later views as server-sent events. Slow viewers skip some."""
         seen = 0
+        is_last = False
         with self.changed:
             self.viewers += 1
         try:
-            while True:
+            while not is_last:
                 with self.changed:
                     if self.number == seen:
                         self.changed.wait(2 * KEEPALIVE_INTERVAL_S)
                     view = self.view
                     seen = self.number
+                    is_last = self.is_over
                 if view:  # otherwise the first trial has not begun
                     yield b"data: " + view + b"\n\n"
         finally:
             with self.changed:
                 self.viewers -= 1
                 self.last_viewer_left = time.monotonic()
+                self.changed.notify_all()
 
     def handle(self, request: ViewerRequest) -> str | None:
         """Carry out a viewer's request, or return why there was nothing to do.
@@ -248,5 +271,9 @@ def choose_paces(model: Model, n: int, options: Mapping[str, Any]) -> dict[str, 
     if model.pulse is None and not needs_perfect_detector(model):
         usual["detector"] = Detector.HEARTBEAT
     delta = max(50, 4 * n)  # ms; many nodes delay one another
-    paces = PACES | {"real": {"delta": f"{delta}ms"}}
-    return {name: bare_trial_settings({**usual, **pace, **options}) for name, pace in paces.items()}
+    real = bare_trial_settings({**usual, "delta": f"{delta}ms", **options})
+    hop = f"{1000 * SLOW_HOP:g}ms"
+    # On a `--topology`, a message may take several hops
+    slowest = max(SLOW_HOP, bound_messages(replace(real, latency=hop)))
+    slow = {"delta": f"{1000 * (slowest + SLOW_MARGIN):.0f}ms", "latency": hop}
+    return {"real": real, "slow": bare_trial_settings({**usual, **slow, **options})}

@@ -7,7 +7,8 @@ from typing import NamedTuple
 import msgspec
 
 from algorithms.model import Id, Position
-from bench.live.leadership import Headline, Leadership, list_current, name_period
+from bench.live.drawn_links import list_drawn_links
+from bench.live.leadership import Headline, Leadership, list_current, name_effect
 from bench.trace.playback_schema import message_label
 from bench.trial.events import FAULT_EVENTS, Event
 from bench.trial.execution_record import EventKind
@@ -15,6 +16,7 @@ from bench.trial.faults.catalogue import partition_of
 from bench.trial.faults.plan import Heal, Injection, Recover, Resume, SameNode
 from bench.trial.format_names_and_units import join_names
 from bench.trial.leader_periods import LeaderHistory, Period
+from bench.trial.network.graph import Pairs
 from bench.trial.network.link_sets import Links, list_links
 
 MERGE_WINDOW_NS = 200_000_000  # nodes restored within this window share one log entry
@@ -69,6 +71,7 @@ class LiveView(msgspec.Struct, kw_only=True):
 
     now: float
     nodes: list[NodeStatus]
+    links: Pairs  # between the nodes that are up, each once; none if there are too many to draw
     cuts: list[tuple[Position, Position]]  # links (from, to)
     leaders: list[Id]  # without the stale ones
     headline: Headline
@@ -83,6 +86,27 @@ class ActiveFault(NamedTuple):
     what: EventKind
     node: Position | None  # None for a partition into halves
     links: Links  # that it cut
+
+
+class ElectionCount:
+    """Counts the messages up to the step in which the last node learnt of a leader.
+
+    Later ones elect nobody, such as those of an isolated node that goes on campaigning.
+    """
+
+    def __init__(self) -> None:
+        self.messages = 0
+        self.sent = 0  # also the later ones
+        self.last_step: tuple[Position, int] | None = None  # its node and its time
+
+    def note_follower(self, event: Event) -> None:
+        self.last_step = event.node, event.time
+        self.messages = self.sent
+
+    def note_send(self, event: Event) -> None:
+        self.sent += 1
+        if (event.node, event.time) == self.last_step:
+            self.messages = self.sent
 
 
 class LiveViewModel:
@@ -109,7 +133,7 @@ class LiveViewModel:
         self.faults = dict[str, ActiveFault]()  # by their text
         self.restored = list[str]()  # what the last entry of the fault log names as restored
         self.fault_log = [FaultLogEntry(time.strftime("%H:%M:%S"), "Started", "", 0)]
-        self.messages = 0  # election messages since the last injection
+        self.election = ElectionCount()  # since the last injection
         self.sent = list[SentMessage]()
 
     def to_ms(self, moment: float) -> float:
@@ -134,6 +158,8 @@ class LiveViewModel:
                 case EventKind.TIMER:  # it changes no period, but may tell when a lease was due
                     self.history.follow(event)
                 case EventKind.EPOCH | EventKind.ELECT:
+                    if event.leader and event.leader != self.get_belief(event.node)[0]:
+                        self.election.note_follower(event)
                     self.leadership.follow(event)
                     is_shown = True
                 case what if what in FAULT_EVENTS:
@@ -141,6 +167,12 @@ class LiveViewModel:
                     self.leadership.follow(event)
                     is_shown = True
         return is_shown or len(self.sent) > before
+
+    def get_belief(self, position: Position) -> tuple[Id | None, int]:
+        """Return the leader that a node follows, and its term."""
+        monitor = self.history.monitor
+        leader, term, _ = monitor.leaders.get(position, monitor.no_leader)
+        return leader, term
 
     def note_message(self, event: Event) -> SentMessage | None:
         """Record a sent message. Return it, or None if the page does not show it."""
@@ -152,7 +184,7 @@ class LiveViewModel:
             kind = HEARTBEAT_KIND
             text = ""
         else:
-            self.messages += 1
+            self.election.note_send(event)
             kind = self.kinds[event.kind]
             text = message_label(event.text)
         sent = SentMessage(event.node, event.peer, kind, text, self.to_ms(event.effect_time))
@@ -196,7 +228,7 @@ class LiveViewModel:
         self.leadership.update(now)
         self.describe_outcome(now, is_over=True)
         self.leadership.measure_from(now)
-        self.messages = 0
+        self.election = ElectionCount()
         self.restored = []
         self.fault_log.append(FaultLogEntry(time.strftime("%H:%M:%S"), what, "", self.to_ms(now)))
 
@@ -220,7 +252,7 @@ class LiveViewModel:
 
     def describe_outcome(self, now: int, is_over: bool) -> None:
         """Write the outcome of the last injection into the fault log."""
-        messages = self.messages if self.classes else None
+        messages = self.election.messages if self.classes else None
         self.fault_log[-1].then = self.leadership.describe_outcome(now, messages, is_over)
 
     def show(self, now: int) -> LiveView:
@@ -232,13 +264,15 @@ class LiveViewModel:
         recent = self.leadership.list_periods(self.began, now + 1)
         sent = self.sent[-MAX_SHOWN_MESSAGES:]
         self.sent = []
+        monitor = self.history.monitor
         return LiveView(
             now=self.to_ms(now),
             nodes=self.list_statuses(period),
+            links=list_drawn_links(monitor.model, self.history.scenario, monitor.down),
             cuts=self.list_cuts(),
             leaders=list_current(period),
             headline=self.leadership.make_headline(now),
-            strip=[(self.to_ms(it.begin), name_period(it)) for it in recent],
+            strip=[(self.to_ms(it.begin), name_effect(it)) for it in recent],
             fault_log=self.fault_log[-MAX_LOG_ENTRIES:],
             sent=sent,
         )
@@ -246,10 +280,9 @@ class LiveViewModel:
     def list_statuses(self, period: Period) -> list[NodeStatus]:
         """Return the status of each node in the current period."""
         states = {it.node: FAULT_STATES[it.what] for it in self.faults.values()}
-        monitor = self.history.monitor
         statuses = []
         for position, node in enumerate(self.ids):
-            leader, term, _ = monitor.leaders.get(position, monitor.no_leader)
+            leader, term = self.get_belief(position)
             state = states.get(position, "")
             believes = leader == node and node not in period.leaders
             statuses.append(NodeStatus(leader, term, state, node in period.stale, believes))

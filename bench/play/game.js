@@ -1,5 +1,7 @@
 // The game's page. Python judges each position; this shows it, and takes the player's choices.
 const SEARCH_AGAIN = 700; // ms after which the page asks what the search has found
+const CHECK_AGAIN = 1500; // ms after which it asks whether the command still runs
+const isFile = typeof page.scenes === "string"; // then it has all positions, and needs no command
 const FAULTS = ["crash", "recover", "isolate", "loss", "twice"];
 const scenes = new Map();
 let taken = []; // the choices so far
@@ -53,13 +55,23 @@ async function goTo(choices, undone) {
   taken = choices;
   later = undone;
   hinted = false;
-  // The address leads a colleague to the same position
-  history.replaceState(
-    null,
-    "",
-    `#${encodeURIComponent(taken.map(({ label }) => label).join(" "))}`,
-  );
+  $("#notice").hidden = true;
+  writeAddress();
   show();
+}
+
+// The address leads a colleague to the same goal and position: #goal=two&STEPS
+function writeAddress() {
+  const steps = encodeURIComponent(taken.map(({ label }) => label).join(" "));
+  history.replaceState(null, "", `#goal=${$("#goal").value}&${steps}`);
+}
+
+function readAddress() {
+  // Unlike `decodeURIComponent`, this also reads an address that was cut off
+  const parts = new URLSearchParams(location.hash.slice(1).replaceAll("+", "%2B"));
+  const steps = [...parts.keys()].find(key => key !== "goal") ?? "";
+  const goal = Object.hasOwn(page.goals, parts.get("goal")) ? parts.get("goal") : page.goal;
+  return { goal, steps: steps.split(" ").filter(Boolean) };
 }
 
 async function take(choice) {
@@ -87,18 +99,33 @@ async function askSearch() {
   }
 }
 
+async function checkCommand() {
+  const answer = await fetch("running").catch(() => null);
+  showAlert(answer?.ok ? "" : NO_CONNECTION);
+}
+
 function isUsual(choice) {
   return !FAULTS.includes(choice.what) && !choice.dies;
 }
 
 async function begin() {
-  const given = typeof page.scenes === "string" ? await unpack(page.scenes) : page.scenes;
+  const given = isFile ? await unpack(page.scenes) : page.scenes;
   for (const one of given) scenes.set(one.number, one);
-  const steps = decodeURIComponent(location.hash.slice(1)).split(" ").filter(Boolean);
+  addEventListener("hashchange", () => followAddress().catch(showFailure));
+  await followAddress();
+}
+
+async function followAddress() {
+  const { goal, steps } = readAddress();
   const choices = await follow(steps.length ? steps : page.steps);
+  const isCutOff = choices.length < steps.length;
   await startAll(choices);
-  const shown = steps.length ? choices.length : first; // a counterexample is walked through
+  // A counterexample is walked through
+  const shown = steps.length ? choices.length : first;
+  $("#goal").value = goal;
   await goTo(choices.slice(0, shown), choices.slice(shown));
+  const text = "This address is cut off, or is of another game. The game goes on from its last valid step.";
+  if (isCutOff) Object.assign($("#notice"), { textContent: text, hidden: false });
 }
 
 async function follow(steps) {
@@ -144,8 +171,7 @@ function say(choice) {
     recover: () => `${who} recovers`,
     isolate: () => `${who} is isolated from now on`,
   };
-  const said = capitalize(words[choice.what]());
-  return choice.dies ? `${said}, which crashes while handling it` : said;
+  return [capitalize(words[choice.what]()), ...choice.details].join(", ");
 }
 
 function capitalize(text) {
@@ -205,11 +231,9 @@ function setStatus(text, kind) {
 }
 
 function showFailure(error) {
-  const isGone = error instanceof TypeError;
-  setStatus(
-    isGone ? "No connection. If the command has ended, start it again." : error.message,
-    "failed",
-  );
+  // A request that cannot be sent fails with a TypeError
+  if (error instanceof TypeError) showAlert(NO_CONNECTION);
+  else setStatus(error.message, "failed");
 }
 
 function showStatus() {
@@ -403,6 +427,7 @@ $("#hint").addEventListener("click", () => {
 });
 $("#goal").addEventListener("change", () => {
   hinted = false;
+  if (scene) writeAddress();
   show();
 });
 // A move puts something else under the pointer, which the rest of a double click would hit
@@ -422,20 +447,21 @@ addEventListener(
 $("#variables").addEventListener("change", rearranged);
 addEventListener("keydown", event => {
   if (event.ctrlKey || event.altKey || event.metaKey || event.target.matches("select")) return;
-  if (/^[1-9]$/.test(event.key)) $("#choices").querySelectorAll("button")[event.key - 1]?.click();
+  const shown = document.querySelectorAll("#choices > button, #choices [open] button");
+  if (/^[1-9]$/.test(event.key)) shown[event.key - 1]?.click();
   const button = [...document.querySelectorAll("#acts button")].find(
     ({ title }) => title.toLowerCase() === event.key.toLowerCase(),
   );
   if (button) button.click();
 });
 setInterval(askSearch, SEARCH_AGAIN);
+if (!isFile) setInterval(checkCommand, CHECK_AGAIN);
 
 for (const [goal, label] of Object.entries(page.goals)) $("#goal").add(new Option(label, goal));
 $("#goal").value = page.goal;
 document.title = $("h1").textContent = page.level ? page.title : `Cause split brain: ${page.title}`;
 if (page.level) {
-  const isFile = typeof page.scenes === "string",
-    at = number => (isFile ? `${number}.html` : `../${number}/`);
+  const at = number => (isFile ? `${number}.html` : `../${number}/`);
   $("nav").hidden = false;
   $("nav span").textContent = `Level ${page.level} of ${page.levels}`;
   $("#after").textContent = page.after;

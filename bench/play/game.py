@@ -7,17 +7,21 @@ positions a goal is unreachable.
 
 import re
 import sys
+from collections import Counter
 from collections.abc import Iterator, Sequence
 
 import msgspec
 
 from algorithms.model import Id, Node, Position
+from bench._support.plural import pluralize
 from bench.engines.base.node_state_history import variables_of
 from bench.play.goals import IN_TERM, Goal, Referee, Scene
 from bench.play.search import Search
 from bench.trace.narration import describe_events
 from bench.trace.playback_schema import message_label
+from bench.trial.events import Event
 from bench.trial.execution_record import EventKind, name_kinds
+from bench.trial.format_names_and_units import join_names
 from bench.verify.counterexample import format_walk_step
 from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.states import (
@@ -48,6 +52,7 @@ class ShownStep(msgspec.Struct, frozen=True):
     kind: int  # the index of the message kind, or -1
     place: int  # how many older messages it overtakes
     dies: bool  # whether the node crashes in the middle of it
+    details: list[str]  # the clauses that tell it from other steps with the same event
     to: int  # the number of the resulting position
     told: str  # the step, described in words
     far: dict[Goal, int | None]  # steps from there to each goal, as in a `ShownPosition`
@@ -198,6 +203,7 @@ class Game:
             kind=kind,
             place=event.sequence,
             dies=move.kept >= 0,
+            details=list(list_details(move, step.events)),
             to=to,
             told=f"{ids[event.node]} {told}",
             far=self.search.distances_from(to),
@@ -220,6 +226,22 @@ class Game:
                 raise ValueError(f"step {len(numbers)} cannot be {label!r}")
             numbers.append(steps[label])
         return numbers
+
+
+def list_details(move: Move, events: Sequence[Event]) -> Iterator[str]:
+    """Yield in words how a step with these events differs from others with the same first one."""
+    if overtaken := events[0].sequence:
+        older = pluralize(overtaken, "older message")
+        yield f"behind {older}" if move.lost else f"ahead of {older}"
+    if move.draws:
+        choices = join_names([str(place + 1) for place in move.draws])
+        yield f"with random {'choice' if len(move.draws) == 1 else 'choices'} {choices}"
+    if move.kept >= 0:
+        counts = Counter(event.what for event in events)
+        done = f"sent {pluralize(counts[EventKind.SEND], 'message')}"
+        if saves := counts[EventKind.SAVE]:
+            done += f" and saved {pluralize(saves, 'record')}"
+        yield f"and that node crashes when it has {done}"
 
 
 def explain_messages(node_class: type[Node]) -> dict[str, str]:

@@ -83,10 +83,12 @@ class GamePage:
         self.searcher: Thread | None = None
 
     def respond(self, path: str) -> PageResponse:
-        """Answer a request for the page or for a numbered position."""
+        """Answer a request for the page or a numbered position, or whether the command runs."""
         if not path:
             self.start_search()
             return PageResponse("text/html; charset=utf-8", self.render().encode())
+        if path == "running":
+            return PageResponse("text/plain")
         if not path.isdecimal():
             raise RequestRefusedError("there is no such page")
         try:

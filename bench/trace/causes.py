@@ -157,6 +157,16 @@ def _describe_endless(log: Log, outage: Part) -> Iterator[str]:
         yield f"The network lost {pluralize(len(lost), 'message')} meanwhile; the last: {which}."
 
 
+def describe_downtime(log: Log, path: CriticalPath) -> Iterator[str]:
+    """Yield the downtime of a failover, if its path is known."""
+    if path.is_first or path.why_unknown or not log.classes:
+        return
+    if any(part.kind is PartKind.NO_LEADER for part in path.parts):
+        yield "The downtime lasted until the trial ended."
+    else:
+        yield f"Downtime: {format_ms(path.seconds)} ms." if path.outages else "No downtime."
+
+
 def describe_two_leaders(log: Log) -> Iterator[str]:
     """Yield for how long several nodes led, and what the row calls that. It is on no path."""
     overlaps = [it for it in list_shown_periods(log) if name_overlap(log, it)]

@@ -21,7 +21,6 @@ from bench.trial.critical_path.parts import CriticalPath, PartKind
 from bench.trial.events import Event, Log
 from bench.trial.execution_record import FOREVER, EventKind
 from bench.trial.format_names_and_units import (
-    algorithm_label,
     fault_label,
     format_ms,
 )
@@ -119,7 +118,7 @@ def make_diagram_data(log: Log) -> DiagramData:
 
     node = "node " if scenario.n <= 8 else ""
     about = (
-        log.label or algorithm_label(scenario.algorithm),
+        log.variant_label,
         f"n = {scenario.n}",
         fault_label(scenario.fault),
         log.engine_label,

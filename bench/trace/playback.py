@@ -11,7 +11,7 @@ import msgspec
 from algorithms import ALGORITHMS
 from algorithms.model import Id, Position
 from bench.engines.base.node_state_history import replay_states
-from bench.trace.causes import describe_two_leaders
+from bench.trace.causes import describe_downtime, describe_two_leaders
 from bench.trace.narration import (
     DescribedEvent,
     describe_events,
@@ -37,7 +37,6 @@ from bench.trial.critical_path.parts import PartKind
 from bench.trial.events import LINK_EVENTS, REACTION_EVENTS, Event, Log, State
 from bench.trial.execution_record import EventKind
 from bench.trial.format_names_and_units import (
-    algorithm_label,
     fault_label,
     format_ms,
 )
@@ -99,6 +98,7 @@ class PlaybackBuilder:
         named = [kind for kind, it in log.classes.items() if it != "segment"]
         self.kinds = {kind: place for place, kind in enumerate(named)}
         self.setup = 0  # steps before the measured election
+        self.first_fault = 0  # its step, once the measured interval has begun
         self.shown = dict[int, int]()  # the step that shows an event, by the number of the event
         self.changes = list[tuple[Event, int]]()  # the events that may change who leads, with steps
 
@@ -170,12 +170,13 @@ class PlaybackBuilder:
         by_hand = any(fault.name == "strike" for fault in scenario.faults)
         what = "interactive faults" if by_hand else fault_label(scenario.fault)
         return Playback(
-            title=f"{log.label or algorithm_label(scenario.algorithm)}, {scenario.n} nodes, {what}",
+            title=f"{log.variant_label}, {scenario.n} nodes, {what}",
             subtitle=log.engine_label,
             ids=self.ids,
             dead=scenario.dead,
             clock=log.clock,
             setup=self.setup,
+            opening=self.first_fault if log.settled else 0,
             kinds=list(self.kinds),
             steps=self.steps,
             leaderships=leaderships,
@@ -227,7 +228,10 @@ class PlaybackBuilder:
         time = self.steps[-1].time if self.steps else 0
         lines = [self.log.outcome]
         if not self.log.timeless:
+            lines += describe_downtime(self.log, self.path)
             lines += describe_two_leaders(self.log)
+        if self.log.run:
+            lines.append(f"This was trial {self.log.trial} of its run.")
         self.steps.append(PlaybackStep(-1, time, "\n".join(lines)))
         for flight in self.in_flight.values():
             if not flight.arrives and flight.target not in self.ever_down:
@@ -324,6 +328,8 @@ class PlaybackBuilder:
                     cuts.pop(0).end = len(self.steps)
         step.state = STATES_AFTER.get(event.what, step.state)
         if event.what in JUMP_NAMES:
+            if not self.first_fault and event.time >= self.log.began:
+                self.first_fault = len(self.steps)
             self.note_jump(JUMP_NAMES[event.what])
 
     def note_jump(self, what: str) -> None:

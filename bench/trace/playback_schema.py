@@ -111,6 +111,7 @@ class Playback(msgspec.Struct, kw_only=True):
     dead: Sequence[Position]  # those that are down from the start
     clock: str  # what times count
     setup: int  # how many steps belong to the first election, whose messages do not count
+    opening: int  # the step at which the player opens: the fault that begins a failover, or 0
     # Kinds of messages, always in the same order for one algorithm, whether they were sent or not
     kinds: list[str]
     steps: list[PlaybackStep]  # the last one says how it ended

@@ -38,7 +38,7 @@ const known = ids.map(() => ({})),
 for (const step of steps) {
   const mine = known[step.node] ?? {};
   step.news = Object.entries(step.changes ?? {})
-    .filter(([name]) => name in mine)
+    .filter(([name, value]) => name in mine && mine[name] !== value)
     .map(([name, value]) => [name, mine[name], value]);
   for (const [name] of step.news) varies.add(name);
   Object.assign(mine, step.changes);
@@ -338,8 +338,8 @@ function show(step) {
 // -- playing -----------------------------------------------------------------------------------------------------------
 
 const still = matchMedia("(prefers-reduced-motion: reduce)");
-let time = 0,
-  goal = 0,
+let time = trial.opening,
+  goal = time,
   shown = -1,
   before = 0;
 
@@ -392,7 +392,7 @@ function next() {
 }
 
 addEventListener("beforeprint", () => {
-  if (!time) seek(last);
+  if (time <= trial.opening) seek(last);
 }); // paper shows all that happened
 
 const actions = {
@@ -403,7 +403,7 @@ const actions = {
   play: () => {
     if (goal > Math.ceil(time)) goal = Math.ceil(time);
     else {
-      if (time === last) seek(0);
+      if (time === last) seek(trial.opening);
       go(last);
     }
   },
@@ -428,8 +428,7 @@ nodes.forEach(({ group }, position) =>
   }),
 );
 addEventListener("keydown", event => {
-  const native =
-    event.target.tagName === "SELECT" || (event.key === " " && event.target.tagName === "BUTTON");
+  const native = event.target.tagName === "SELECT";
   if (native || !keys[event.key] || event.ctrlKey || event.altKey || event.metaKey) return;
   event.preventDefault();
   actions[keys[event.key]]();
@@ -469,5 +468,5 @@ $("#at").max = last;
 $("#speed").value =
   [...$("#speed").options]
     .map(({ value }) => value)
-    .find(value => value >= 1 && last / value < 150) ?? 50;
+    .find(value => value >= 1 && (last - trial.opening) / value < 150) ?? 50;
 arrange();

@@ -17,6 +17,7 @@ from bench.trace.narration import (
 )
 from bench.trial.critical_path.find_path import find_critical_path
 from bench.trial.events import LINK_EVENTS, MESSAGE_EVENTS, Log
+from bench.trial.labels import NAMED_OPTIONS
 from bench.trial.row import DEADLOCK
 
 SUFFIXES = {
@@ -39,7 +40,9 @@ def format_trace(log: Log) -> str:
     the messages by type follow.
     """
     scenario = log.scenario
-    what = f"{log.label or scenario.algorithm}, n={scenario.n}, {scenario.fault}, {log.engine}"
+    has_variants = log.label or scenario.algorithm in NAMED_OPTIONS
+    algorithm = log.variant_label if has_variants else scenario.algorithm
+    what = f"{algorithm}, n={scenario.n}, {scenario.fault}, {log.engine}"
     if scenario.virtual_clock:
         what += ", virtual clock"
     counts = f"{pluralize(log.messages, 'message')}, {pluralize(log.violations, 'violation')}"

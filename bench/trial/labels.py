@@ -13,6 +13,8 @@ from bench.trial.resolve import is_program, is_users_code, load_node_classes, se
 Parts = tuple[str, ...]  # the file of an algorithm, then its folders from the inside out
 
 MAJORITY = "a majority"  # what an algorithm with a quorum needs
+# The switches whose names tell the variants of an algorithm apart
+NAMED_OPTIONS = {"raft": {"pre_vote": "PreVote", "check_quorum": "CheckQuorum"}}
 
 
 def _path_of(name: str) -> Parts:
@@ -85,6 +87,17 @@ def own_label(name: str, parameters: Mapping[str, str]) -> str | None:
         return declared_labels([name]).get(name)
     variant = select_variant(ALGORITHMS[name], parameters)
     return variant.label if variant else None
+
+
+def label_options(label: str, algorithm: str, parameters: Mapping[str, str]) -> str:
+    """Add to a label the options that have a name, as in `Raft + PreVote` or `Plain Raft`.
+
+    In a report, the bare name stands for the variant that was measured.
+    """
+    if algorithm not in NAMED_OPTIONS:
+        return label
+    names = [name for key, name in NAMED_OPTIONS[algorithm].items() if parameters.get(key) == "on"]
+    return " + ".join([label, *names]) if names else f"Plain {label}"
 
 
 def list_needs(model: Model) -> list[str]:

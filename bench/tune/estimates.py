@@ -89,6 +89,11 @@ class Candidate(msgspec.Struct, frozen=True, kw_only=True):
         return sum((self.causes[cause] for cause in Cause), Rate())
 
     @property
+    def charged_per_hour(self) -> float:
+        """Return the spurious elections an hour whose leaderless time it has, seen or expected."""
+        return self.rare.per_hour + self.expected_per_hour
+
+    @property
     def leaderless_s(self) -> float:
         """Return the leaderless time a day, of all causes."""
         return sum(self.leaderless_s_per_day.values())

@@ -1,6 +1,6 @@
 """Present the result of `tune` as an answer and a table, or as JSON."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from math import isfinite, nan
 from typing import Any
 
@@ -73,14 +73,19 @@ def list_answer(experiment: Experiment, found: Candidate | None) -> list[str]:
 def _describe_outcome(options: TuneOptions, candidate: Candidate) -> str:
     if not candidate.is_stable:
         return "endless messages" if candidate.endless_message else "no stable leader"
-    elections = "none seen"
-    if candidate.spurious_per_hour:
-        elections = options.format_rate(candidate.spurious_per_hour)
-    elif candidate.expected_per_hour > DEFAULT_BOUND:
-        elections += f", but {options.format_rate(candidate.expected_per_hour)} expected"
+    elections = _format_elections(candidate, options.format_rate)
     leaderless = f"leaderless {_format_duration(candidate.leaderless_s)} a day"
     failover = f"failover {_format_duration(candidate.failover_p50_s)}"
     return f"{leaderless}, {failover}, spurious elections: {elections}"
+
+
+def _format_elections(candidate: Candidate, write: Callable[[float], str]) -> str:
+    """Format the spurious elections that its leaderless time includes; `write` formats a rate."""
+    charged = candidate.charged_per_hour
+    if not candidate.spurious_per_hour and charged <= DEFAULT_BOUND:
+        return "none seen"
+    text = write(charged)
+    return text if text == write(candidate.spurious_per_hour) else f"{text} expected"
 
 
 def name_limit(experiment: Experiment, found: Candidate) -> str:
@@ -111,7 +116,7 @@ def list_warnings(experiment: Experiment, found: Candidate) -> Iterator[str]:
     elif options.loss and options.interval_s and 2 * options.interval_s > found.timeout_s:
         hidden = format_setting(round(2 * options.interval_s, 1))
         yield f"each lost probe may hide an outage of up to {hidden}: repeat with ping -i 0.2"
-    if not options.target and found.spurious_per_hour > DEFAULT_BOUND:
+    if not options.target and found.charged_per_hour > DEFAULT_BOUND:
         yield "spurious elections count only by their leaderless time; to limit them, give --target"
     if found.leaderless_s_per_day[STEADY] > CLEAR_S_PER_DAY:
         yield f"{STEADY} may still cause elections: try longer --timeouts, or --observe for longer"
@@ -147,16 +152,12 @@ def _format_duration(duration_s: float) -> str:
 
 def list_rows(experiment: Experiment, found: Candidate | None) -> Iterator[list[str]]:
     """Yield the cells of each candidate, for `COLUMNS`."""
+    hours = HOURS_IN[experiment.options.unit]
     for it in experiment.candidates:
         parts = [it.leaderless_s_per_day[cause] for cause in CAUSES]
         times = (it.failover_p50_s, it.failover_p99_s, it.leaderless_s, *parts)
         cells = [_format_duration(time) if time else "-" for time in times]
-        hours = HOURS_IN[experiment.options.unit]
-        elections = "none seen"
-        if it.spurious_per_hour:
-            elections = format_rate(it.spurious_per_hour * hours)
-        elif it.expected_per_hour > DEFAULT_BOUND:
-            elections = f"{format_rate(it.expected_per_hour * hours)} expected"
+        elections = _format_elections(it, lambda per_hour: format_rate(per_hour * hours))
         verdict = "no clear gain"
         if objection := experiment.judge(it):
             verdict = objection.verdict

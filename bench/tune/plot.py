@@ -38,6 +38,8 @@ def plot_tradeoff(
             [], [], color=POINTS, marker="v", mfc="white", ls="", label="none seen: upper bound"
         ),
     ]
+    if any(map(_expects_more, candidates)):
+        handles.append(Line2D([], [], color=POINTS, marker="x", ls="", label="expected"))
     if options.target:
         handles.append(Line2D([], [], color=TARGET, ls="dashed", label=f"target: {options.target}"))
     subtitle = f"{conditions} · labels: timeout · bars: 95% intervals · simulated"
@@ -65,6 +67,11 @@ def _height(candidate: Candidate) -> float:
     return candidate.spurious_per_hour or candidate.spurious_per_hour_upper
 
 
+def _expects_more(candidate: Candidate) -> bool:
+    """Return whether the rate of the answer lies above its point."""
+    return candidate.charged_per_hour > _height(candidate)
+
+
 def _draw_points(axis: Axes, points: Sequence[Point], found: Candidate | None) -> None:
     """Draw one quantile of the failover time. Only measured rates are joined by a line."""
     measured = [(time * 1e3, _height(one)) for one, time, _ in points if one.spurious_per_hour]
@@ -79,6 +86,8 @@ def _draw_points(axis: Axes, points: Sequence[Point], found: Candidate | None) -
             axis.vlines(time * 1e3, *bounds, color=POINTS, linewidth=1)
         else:
             axis.plot(time * 1e3, height, color=POINTS, marker="v", mfc="white", markersize=7)
+        if _expects_more(one):
+            axis.plot(time * 1e3, one.charged_per_hour, color=POINTS, marker="x")
         is_recommended = found is not None and one.timeout_s == found.timeout_s
         axis.annotate(
             format_setting(one.timeout_s),

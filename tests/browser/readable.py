@@ -107,3 +107,12 @@ SMALL = """least => [...document.querySelectorAll("a, button, select, summary, l
 def find_small_targets(page: Any, least: float = 44) -> list[str]:
     """What a finger misses: buttons and links that are lower than `least` pixels, unless they stand in a sentence."""
     return list(page.evaluate(SMALL, least))
+
+
+def watch_alert(page: Any) -> None:
+    """Collect in the page's `alerts` each text that a screen reader would announce as an alert."""
+    page.evaluate("""() => {
+      const over = document.querySelector("[role=alert]");
+      window.alerts = [];
+      new MutationObserver(() => alerts.push(over.textContent)).observe(over, { childList: true });
+    }""")

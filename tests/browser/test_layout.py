@@ -181,7 +181,7 @@ def test_suspicions_are_explained_where_they_first_appear(
         path = build_report(api.run(**options, faults=faults, profile="default", out=tmp_path / "run"))
     page = open_page(tab, path)
     first = page.locator("figure, #overview").filter(has_text="suspicion").first
-    assert "the failure detector reports a silent node" in first.inner_text()
+    assert "the failure detector reports a silent node" in first.text_content()
 
 
 def assert_legible_with_the_folds_open(page: Any) -> None:

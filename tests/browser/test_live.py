@@ -4,6 +4,7 @@ import re
 import signal
 import subprocess
 import sys
+from collections import Counter
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -22,7 +23,7 @@ from bench.trial.measure_row import make_row
 from bench.trial.row import Trial
 from bench.trial.two_leaders import TwoLeaders
 from tests import ROOT
-from tests.browser.readable import find_unreadable
+from tests.browser.readable import find_unreadable, watch_alert
 from tests.helpers.needs import need_system
 from tests.helpers.nightly import parametrize
 from tests.helpers.waiting import list_launchers, wait_until
@@ -368,6 +369,53 @@ def test_on_a_phone_the_log_has_room_and_the_page_is_not_too_wide(live: Callable
     assert min(log["height"], 667 - log["y"]) >= 100
 
 
+def test_the_count_of_an_election_ends_with_it(live: Callable[..., Live]) -> None:
+    shown = live("raft", "--param", "raft.pre_vote=on", "--param", "raft.check_quorum=on", "--delta", "100ms")
+    old = shown.wait_for_leader()
+    shown.inject("isolate it", old)
+    shown.wait(f"{AGREED} && view.leaders[0] !== {old}")
+    count = re.search(r"\d+ messages to elect", shown.page.inner_text("li:first-child"))[0]
+    for _ in range(2):  # rounds in which the isolated node asks for votes
+        now = shown.page.evaluate("view.now")
+        shown.wait(f"view.now > {now} && view.sent.some(it => ids[it.source] === {old})")
+    assert count in shown.page.inner_text("li:first-child")
+
+
+@parametrize(
+    ("words", "degrees"),
+    [(["chang_roberts"], [2] * 5), (["raft", "--topology", "star"], [1, 1, 1, 1, 4])],
+    nightly=[(["bully"], [4] * 5)],
+)
+def test_it_draws_the_links_that_there_are(live: Callable[..., Live], words: list[str], degrees: list[int]) -> None:
+    page = live(*words).page
+    lines = [it.get_attribute("d") for it in page.locator("#stage .link").all()]
+    ends = Counter(end for line in lines for end in line.removeprefix("M").split("L"))
+    assert sorted(ends.values()) == degrees
+
+
+def test_the_strip_has_no_quorum_while_two_leaders_lack_one(live: Callable[..., Live]) -> None:
+    shown = live("raft", "-n", "3", *PATIENT)
+    old = shown.wait_for_leader()
+    shown.inject("isolate it", old)
+    shown.wait(f"{AGREED} && view.leaders[0] !== {old}")
+    shown.inject("isolate it", shown.wait_for_leader())
+    shown.wait_for_text("#who", "No leader has a quorum.")
+    assert shown.page.evaluate("view.strip.slice(-2).map(it => it[1])") == ["stale leader", "no quorum"]
+
+
+def test_a_double_click_is_one_fault(live: Callable[..., Live]) -> None:
+    shown = live("bully", *PATIENT)
+    disc = shown.page.locator(".node").first.bounding_box()
+    shown.page.mouse.move(disc["x"] + disc["width"] / 2, disc["y"] + disc["height"] / 2)
+    for count in (1, 2):
+        shown.page.mouse.down(click_count=count)
+        shown.page.mouse.up(click_count=count)
+        shown.wait("view.fault_log.length > 1")
+    shown.page.click("#halves")
+    shown.wait("view.cuts.length")
+    assert [it[1].split()[0] for it in shown.page.evaluate("view.fault_log")] == ["Started", "Crashed", "Partitioned"]
+
+
 def start_split_brain(live: Callable[..., Live]) -> Live:
     shown = live("bully")
     shown.wait_for_leader()
@@ -384,11 +432,17 @@ def check_stopped(shown: Live) -> None:
     assert shown.page.is_disabled("#kill")
 
 
-def test_the_page_stops_when_the_command_ends(live: Callable[..., Live]) -> None:
+@pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL])
+def test_the_page_stops_and_says_once_that_the_command_has_ended(live: Callable[..., Live], ending: int) -> None:
     shown = start_split_brain(live)
-    shown.command.send_signal(signal.SIGINT)
+    watch_alert(shown.page)
+    shown.command.send_signal(ending)
     shown.command.communicate(timeout=30)
     check_stopped(shown)
+    shown.page.evaluate("views.readyState === views.CLOSED || new Promise(done => views.onerror = () => done())")
+    (said,) = shown.page.evaluate("alerts")
+    assert said.startswith("The command has ended." if ending == signal.SIGINT else "The command has ended, or")
+    assert shown.page.is_disabled("#again")
     shown.page.close()
 
 

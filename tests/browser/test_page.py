@@ -54,6 +54,20 @@ def test_the_player_fits_the_screen_and_the_space_bar_pauses_it(page: Any, width
     page.locator(".stage").wait_for(state="detached")
 
 
+def test_back_closes_the_player_and_stays_in_the_report(page: Any) -> None:
+    address = page.url
+    page.locator("#faults summary").click()
+    for leave in (page.get_by_role("button", name="Close").click, page.go_back):
+        page.locator("#traces form button").dblclick()
+        page.locator(".stage iframe").wait_for()
+        leave()
+        page.locator(".stage").wait_for(state="detached")
+        page.wait_for_function("!history.state.player")
+        assert (page.url, page.locator("#traces").is_visible()) == (address, True)
+    page.go_back()
+    assert page.url == "about:blank", "the player has left no entry in the history"
+
+
 # -- real systems ----------------------------------------------------------------------------------------------------
 
 

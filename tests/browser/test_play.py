@@ -16,7 +16,7 @@ from bench.play.main import GameSite
 from bench.play.smaller_games import Setup
 from bench.verify.options import parse_verify_options
 from tests import ROOT
-from tests.browser.readable import find_small_targets, find_unreadable
+from tests.browser.readable import find_small_targets, find_unreadable, watch_alert
 from tests.helpers.commands import bench
 from tests.helpers.in_process import succeed
 from tests.helpers.nightly import parametrize
@@ -110,6 +110,77 @@ def test_an_address_leads_to_the_same_position_and_a_phone_shows_all(tab: Any, f
     assert story in tab.inner_text("#story")
 
 
+def test_an_open_tab_follows_a_shared_address_with_its_goal(tab: Any, folder: Path) -> None:
+    open_level(tab, folder, 3)
+    take(tab, "", "")
+    tab.select_option("#goal", "nobody")
+    address, story = tab.url, tab.inner_text("#story")
+    tab.reload()
+    wait(tab)
+    assert (tab.input_value("#goal"), tab.inner_text("#story")) == ("nobody", story)
+    tab.select_option("#goal", "two")
+    press(tab, "Home")
+    tab.goto(address)
+    tab.wait_for_selector("#story li")
+    assert (tab.input_value("#goal"), tab.inner_text("#story")) == ("nobody", story)
+    assert tab.is_hidden("#notice")
+
+
+def test_an_address_that_is_cut_off_leads_as_far_as_it_goes(tab: Any, folder: Path) -> None:
+    open_level(tab, folder, 3)
+    take(tab, "", "")
+    address = tab.url[: tab.url.rindex("%") + 2]
+    tab.goto("about:blank")
+    tab.goto(address)
+    tab.wait_for_selector("#notice:has-text('cut off')")
+    assert tab.locator("#story li").count() == 1
+    take(tab, "")
+    assert tab.is_hidden("#notice")
+
+
+def test_a_digit_chooses_no_move_that_is_hidden(browser: Any) -> None:
+    site = GameSite(Setup(parse_verify_options(LEVEL_OPTIONS | {"algorithms": "raft", "crashes": "0", "losses": "1"})))
+    site.stop_searches()
+    with PageServer(site.respond) as server:
+        page = browser.new_page(bypass_csp=True)
+        page.goto(f"{server.address}1/#0! 1! 2! 0@election")
+        page.wait_for_selector("summary")
+        key = str(page.locator("#choices button:visible").count() + 1)
+        asked = page.evaluate("requests")
+        page.keyboard.press(key)
+        assert page.evaluate("requests") == asked
+        page.click("summary")
+        press(page, key)
+        page.close()
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"algorithms": "bully", "crashes": "1"},
+        {"algorithms": "raft", "crashes": "1", "recoveries": "1", "losses": "1", "duplicates": "1"},
+        {"algorithms": "randomized"},
+    ],
+    ids=lambda it: it["algorithms"],
+)
+def test_no_two_moves_have_the_same_words(browser: Any, options: dict[str, str]) -> None:
+    site = GameSite(Setup(parse_verify_options(LEVEL_OPTIONS | options)))
+    site.stop_searches()
+    walk = """async () => {
+      const repeated = [];
+      for (let number = 0; number < 150; number++) {
+        const texts = (await load(number)).choices.map(choice => makeButton(choice).textContent);
+        repeated.push(...texts.filter((text, at) => texts.indexOf(text) < at));
+      }
+      return repeated;
+    }"""
+    with PageServer(site.respond) as server:
+        page = browser.new_page()
+        page.goto(f"{server.address}1/")
+        assert page.evaluate(walk) == []
+        page.close()
+
+
 def take(tab: Any, *choices: str) -> None:
     """Take the first choice that contains each text."""
     for text in choices:
@@ -193,12 +264,12 @@ def test_no_move_is_recorded_without_a_connection(served: Any) -> None:
     served.context.set_offline(True)
     for choice in served.locator("#choices button").all():
         choice.click()
-    served.wait_for_selector("#status:has-text('No connection')")
+    served.wait_for_selector("#over:has-text('cannot be reached')")
     served.context.set_offline(False)
     served.locator("#choices button").first.click()
     served.wait_for_selector("#story li")
     assert served.locator("#story li").count() == 1
-    assert "No connection" not in served.inner_text("#status")
+    served.wait_for_selector("#over", state="hidden")
 
 
 def press(tab: Any, key: str) -> None:
@@ -334,10 +405,14 @@ def test_the_command_serves_a_game_and_leaves_nothing(browser: Any) -> None:
     page.goto(game.stdout.readline().strip())
     page.locator("#choices button").first.click()
     page.wait_for_function("() => taken.length === first + 1")
-    page.close()
+    watch_alert(page)
     game.send_signal(signal.SIGINT)
     said = game.communicate(timeout=30)[0]
     assert (game.returncode, "Traceback" in said) == (0, False), said
+    page.wait_for_selector("#over:has-text('The command has ended')")
+    page.evaluate("goBack(1).then(checkCommand)")
+    assert (page.is_visible("#over"), len(page.evaluate("alerts"))) == (True, 1)
+    page.close()
 
 
 @pytest.mark.parametrize(

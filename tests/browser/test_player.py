@@ -5,9 +5,11 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from bench.runs.storage.reader import read_events
 from bench.trace.print_or_export import show
+from bench.trial.format_names_and_units import format_ms
 from tests import ROOT
 from tests.browser.readable import find_unreadable
 from tests.helpers.critical_paths import play
@@ -29,6 +31,7 @@ ALL_SCREENS = [(*size, scheme) for size in SIZES for scheme in ("light", "dark")
 def player(tab: Any, tmp_path: Path) -> Any:
     show(read_events(RUN, TRIAL), tmp_path / "election.html")
     tab.goto((tmp_path / "election.html").as_uri())
+    tab.keyboard.press("Home")
     return tab
 
 
@@ -299,3 +302,36 @@ def test_a_long_log_is_whole_but_only_its_end_is_laid_out(tab: Any, tmp_path: Pa
         assert page.evaluate(texts) == page.evaluate(f"steps.slice(0, {step}).map((_, it) => tell(it).textContent)")
     page.locator("li").nth(299).click()
     assert page.input_value("#at") == "300"
+
+
+def test_a_failover_opens_at_its_fault_and_ends_with_its_downtime_and_its_trial(tab: Any, tmp_path: Path) -> None:
+    row, log = play("raft", faults="leader-crash")
+    show(replace(log, run="mine", trial=17), tmp_path / "election.html")
+    tab.goto((tmp_path / "election.html").as_uri())
+    assert "crashes" in tab.inner_text("li:last-child")
+    assert tab.inner_text("#notes") == ""
+    tab.keyboard.press("End")
+    ending = tab.inner_text("li.end").splitlines()[1:]
+    assert ending == [f"Downtime: {format_ms(row.downtime_s)} ms.", "This was trial 17 of its run."]
+    assert open_trial(tab, tmp_path, "raft", faults="none").evaluate(STEPS) == 0
+
+
+def test_the_space_bar_plays_after_a_jump_as_the_page_says(tab: Any, tmp_path: Path) -> None:
+    page = open_trial(tab, tmp_path, "raft", faults="leader-crash")
+    assert page.get_by_text("space plays").is_visible()
+    page.click("#jumps button:text-is('crash')")
+    page.keyboard.press(" ")
+    assert page.evaluate("goal === last")
+
+
+def test_the_log_has_no_change_that_changes_nothing(tab: Any, tmp_path: Path) -> None:
+    page = open_trial(tab, tmp_path, "raft", faults="crash:leader,for=100ms", param="raft.check_quorum=on")
+    changes = page.evaluate("steps.flatMap(step => step.news)")
+    assert changes
+    assert [(name, before) for name, before, after in changes if before == after] == []
+
+
+@pytest.mark.parametrize(("pre_vote", "name"), [("off", "Plain Raft"), ("on", "Raft + PreVote")])
+def test_it_names_the_variant_as_the_chart_of_cuts_does(tab: Any, tmp_path: Path, pre_vote: str, name: str) -> None:
+    page = open_trial(tab, tmp_path, "raft", faults="cut:leader-f1,for=100ms", param=f"raft.pre_vote={pre_vote}")
+    assert page.inner_text("h1").startswith(f"{name}, 5 nodes")

@@ -76,6 +76,23 @@ def test_the_filter_finds_algorithms_sizes_and_the_spelling_of_the_command_line(
         assert search(page, f"{typed} 16", "Algorithm") == {"Chang–Roberts"}
 
 
+def test_the_filter_takes_a_phrase_as_a_whole_and_a_number_for_what_it_stands_beside(
+    tab: Any, reports: dict[str, Path]
+) -> None:
+    page = open_page(tab, reports["reference"])
+    open_folds(page)
+    leaderless = [it for it in read_column(page, "Outcome") if "no leader" in it]
+    search(page, "no leader", "Outcome")
+    assert read_column(page, "Outcome") == leaderless != []
+    for typed in ("n=5", "split brain 5", "crash 5"):
+        assert search(page, typed, "Nodes") == {"5"}
+    assert search(page, "700", "Election") == {"crash and recovery after 700 ms", "leader paused for 700 ms"}
+    for percent in (5, 10):
+        assert search(page, f"loss {percent}", "Election") == {f"crash, {percent}% loss, simulated"}
+    assert search(page, "lamp", "Algorithm") == {"Lamport (clock)"}
+    assert search(page, "ully", "Algorithm") == set()
+
+
 def test_a_fault_has_one_name_and_the_filter_finds_it_by_that(page: Any) -> None:
     open_folds(page)
     findings = [line.partition(":")[0] for line in texts(page, "#findings dd div") if ":" in line]
@@ -101,11 +118,41 @@ def test_the_filter_finds_its_example_and_says_when_nothing_matches(
     assert page.inner_text("#matches") == ""
 
 
-def test_after_back_the_filter_that_shows_is_applied(page: Any) -> None:
-    open_folds(page)
-    assert search(page, "bully 16", "Nodes") == {"16"}
-    page.goto("about:blank")
+def test_back_leads_to_the_same_place_folds_order_and_filter(page: Any) -> None:
+    for fold in ("#faults", "#about"):
+        page.click(f"{fold} > summary")
+    for head in ("Messages", "Messages", "Nodes"):
+        sort_by(page, head)
+    search(page, "leader crash", "Nodes")
+    page.locator("#cells .wide").evaluate("it => it.scrollTo(40, 30)")
+    link = page.get_by_role("link", name="messages_by_n.png")
+    link.scroll_into_view_if_needed()
+    look = """() => [scrollY, [...document.querySelectorAll("[open]")].map(it => it.id), filter.value,
+      document.querySelector("#cells .wide").scrollLeft, document.querySelector("#everything").innerText]"""
+    before = page.evaluate(look)
+    link.click()
+    page.wait_for_url("**/*.png")
     page.go_back()
+    page.wait_for_function("scrollY > 0")
+    assert page.evaluate(look) == before
+    assert texts(page, "[aria-sort=ascending]") == ["Nodes"]
+
+
+def test_a_phone_sorts_a_table_without_heads_and_says_which_table_scrolls(tab: Any, reports: dict[str, Path]) -> None:
+    page = open_page(tab, reports["reference"], "phone")
     open_folds(page)
-    assert page.locator("input.filter").input_value() == "bully 16"
-    assert set(read_column(page, "Nodes")) == {"16"}
+    page.locator("#simulation").get_by_label("Sort by").select_option(label="Leader crash: downtime, descending")
+    shown = texts(page, '#simulation td[data-title="Leader crash: downtime"]')
+    times = [float(found[1].replace(",", "")) for it in shown if (found := re.match(r"([\d,.]+) ms", it))]
+    assert times == sorted(times, reverse=True) != sorted(times)
+    assert texts(page, ".scrolls:visible") == texts(page, "#cells .scrolls") == ["Scroll sideways for more columns →"]
+    page.set_viewport_size({"width": 1280, "height": 800})
+    page.locator("#simulation .sorter").wait_for(state="hidden")
+
+
+def test_the_captions_say_which_trials_count(tab: Any, reports: dict[str, Path]) -> None:
+    page = open_page(tab, reports["reference"])
+    open_folds(page)
+    assert "The downtime is of all valid trials" in page.inner_text("#cells")
+    counts = [int(it.partition("/")[2]) for it in read_column(page, "Elected")]
+    assert texts(page, "tr:has(th:text-is('Trials each')) td") == [f"{min(counts)} to {max(counts)}"]

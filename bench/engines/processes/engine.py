@@ -138,7 +138,8 @@ class ProcessesEngine(AlgorithmEngine):
 
     @contextmanager
     def run_interactive(self, grid: Settings) -> Iterator[LiveTrial]:
-        with LauncherClient(grid.algorithms) as pool:
+        # The nodes hold the only record of the trial, so they must outlive a closed terminal
+        with LauncherClient(grid.algorithms, is_detached=True) as pool:
             scenario = self.make_only_scenario(grid, {})
             yield LiveProcesses(pool, replace(scenario, horizon=INTERACTIVE_HORIZON_S))
 

@@ -55,7 +55,12 @@ class LauncherClient(Testbed):
     name = "processes"
     deterministic = False
 
-    def __init__(self, algorithms: tuple[str, ...], fixed_cost_ns: int | None = None) -> None:
+    def __init__(
+        self,
+        algorithms: tuple[str, ...],
+        fixed_cost_ns: int | None = None,
+        is_detached: bool = False,
+    ) -> None:
         self.fixed_cost_ns = fixed_cost_ns
         self.algorithms = algorithms
         self.origins = list_origins(algorithms)
@@ -63,7 +68,7 @@ class LauncherClient(Testbed):
         self.is_virtual = False
         self.prepared: Open | None = None
         self.guard = start_guard()
-        descriptor, self.launcher = launch(self.guard)
+        descriptor, self.launcher = launch(self.guard, is_detached=is_detached)
         self.pipe = Connection(descriptor)
         self.decode = msgspec.msgpack.Decoder(LauncherReply).decode
 

@@ -1,7 +1,7 @@
 """Describe from the manifest what was run, on which machine, and how to repeat it."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 import pandas as pd
@@ -11,8 +11,10 @@ import bench.services as services
 from bench._support.shell_commands import format_command
 from bench.engines.base.interface import Settings
 from bench.report.data.grouping import (
+    CELL_COLUMNS,
     depends_on_delta,
     depends_on_load,
+    mark_every_cut,
     mark_virtual,
     read_schedule,
 )
@@ -25,6 +27,7 @@ from bench.trial.format_names_and_units import (
     ENGINE_LABELS,
     algorithm_label,
     fault_title,
+    format_count,
     format_range,
     format_setting,
     join_names,
@@ -73,7 +76,7 @@ def list_facts(results: Results) -> list[tuple[str, str]]:
         "Continued": _format_continued(manifest.continued),
         "Revision": manifest.revision,
         **{f"Revision of {name}": it for name, it in manifest.revisions.items()},
-        "Trials each": _format_repetitions(results, grids),
+        "Trials each": _format_repetitions(results),
         "Seed": _join_distinct(grid.seed for grid in grids),
         "Failure detector": _join_distinct(grid.detector for grid in grids),
         "Heartbeats": _format_heartbeats(results),
@@ -103,13 +106,13 @@ def _format_continued(times: int) -> str:
     return "once" if times else ""
 
 
-def _format_repetitions(results: Results, grids: Sequence[Settings]) -> str:
-    """Format the trials per cell: as planned, or more if the run was extended."""
-    planned = max((grid.trials for grid in grids), default=0)
-    most = results.trials["rep"].max() + 1
-    if most > planned:
-        return str(most)
-    return _join_distinct(grid.trials for grid in grids)
+def _format_repetitions(results: Results) -> str:
+    """Format how many trials the cells have, as in `3 to 100`."""
+    trials = results.trials
+    # The chart of `cut:every` says how many its shapes have
+    others = trials[~mark_every_cut(trials)]
+    counts = (trials if others.empty else others).groupby(CELL_COLUMNS).size()
+    return format_range(counts, format_count)
 
 
 def _format_heartbeats(results: Results) -> str:

@@ -30,7 +30,7 @@ from bench.report.page.page_rendering import render_page
 from bench.report.page.page_views import format_run_styles, list_colours
 from bench.report.plots.placement import group_by_place
 from bench.report.plots.render import draw_in_background
-from bench.report.systems.advice import answer_service
+from bench.report.systems.advice import answer_service, has_locks
 from bench.report.systems.failover_matrix import MAX_WATCHED, Matrix, list_matrices
 from bench.report.systems.failover_race import BUTTONS
 from bench.report.systems.race_svg import format_race
@@ -140,7 +140,6 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
     """Return the template's variables, except for the figures."""
     book = results.textbook
     older = results.before
-    wants_advice = advice or not results.systems.trials.empty
     projections = list_projection_tables(book.main)
     projection_notes = []
     if projections and book.projections:
@@ -163,7 +162,7 @@ def _make_context(results: Results, advice: bool) -> dict[str, Any]:
         "run_styles": format_run_styles(matrices),
         "most_watched": MAX_WATCHED,
         "hits": BUTTONS,
-        "service": answer_service(results) if wants_advice else None,
+        "service": answer_service(results) if advice or has_locks(results) else None,
         "projections": projections,
         "projection_notes": projection_notes,
         "left_out": list_left_out(results),

@@ -172,14 +172,15 @@ def _draw_period(axes: Axes, row: int, period: Period, outcome: Outcome, window:
     # Two leaders of which neither has a majority are also downtime, so they get both colours
     if len(period.leaders) > 1 and not period.is_served:
         grey = OUTCOME_COLOURS[Outcome.NO_LEADER]
-        axes.fill_between([left, left + width], row, row + STRIP_HEIGHT / 2, facecolor=grey)
+        half = Rectangle((left, row), width, STRIP_HEIGHT / 2, url=tooltip, facecolor=grey)
+        axes.add_artist(half)
 
     first, last = axes.get_xlim()
     inches = width / (last - first) * axes.bbox.width / axes.figure.dpi
     fitting = [it for it in _list_names(period.leaders) if inches > CHARACTER * (len(it) + 0.5)]
     if fitting:
-        middle = left + width / 2
-        axes.text(middle, row, fitting[0], ha="center", va="center_baseline", color=ON_OUTCOME)
+        label: Any = {"ha": "center", "va": "center_baseline", "color": ON_OUTCOME}
+        axes.text(left + width / 2, row, fitting[0], url=tooltip, **label)
 
 
 def _mark_faults(axes: Axes, row: int, log: Log, window: Window) -> None:

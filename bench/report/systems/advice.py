@@ -35,6 +35,11 @@ class AnsweredQuestion(NamedTuple):
     claims: tuple[Claim, ...] = ()  # what the sentence says
 
 
+def has_locks(results: Results) -> bool:
+    """Return whether a run has measured a lock or a lease, and so can give advice on them."""
+    return not results.systems.trials.empty and not rate_recipes(results).empty
+
+
 def answer_service(results: Results) -> AnsweredQuestion:
     """Recommend the recipe with the shortest outage after a crash or a pause.
 

@@ -73,8 +73,7 @@ def summarise_sweep(results: Results, is_brief: bool = False) -> AxisSummary:
     if is_complete:  # then there is no overview to introduce the algorithms and the measure
         grids[0] = grids[0]._replace(ideas=_list_ideas(shown))
         terms = define_terms(shown.results, [shown.panels[0].measure.key])
-        terms.append(explain_options(grids[0].ideas.values()))
-        notes = [*filter(None, terms), *notes]
+        notes = [*terms, *explain_options(grids[0].ideas.values()), *notes]
     return AxisSummary(shown, grids, notes, is_complete)
 
 

@@ -7,7 +7,7 @@ from bench.report.data.measures import MESSAGES, SUSPICIONS, Measure
 from bench.report.data.results import Results
 from bench.report.table.baseline import Baseline
 from bench.report.table.cells import Cell
-from bench.report.table.grids import Entry, Grid, GridColumn, Tone
+from bench.report.table.grids import Definition, Entry, Grid, GridColumn, Tone
 from bench.report.table.outcomes import MEANINGS, Ending, Outcome
 from bench.report.table.sections import Column, Section, list_sections
 from bench.trial.format_names_and_units import format_trial_counts, name_some
@@ -54,7 +54,8 @@ def define_terms(results: Results, heads: Iterable[str]) -> list[str]:
     if IDLE_HEAD in known and _has_idle_suspicions(results.main):
         suspicions = f", and the suspicions: {SUSPICIONS}"
     words = {"voters": voters, "others": others, "unseen": unseen, "suspicions": suspicions}
-    return [TERMS[head].format_map(words) for head in known]
+    texts = [TERMS[head].format_map(words) for head in known]
+    return [Definition.of(text.partition(":")[0], text) for text in texts]
 
 
 def _has_idle_suspicions(results: Results) -> bool:
@@ -139,7 +140,7 @@ def explain_outcomes(grids: Iterable[Grid], findings: Iterable[str] = ()) -> lis
     if any(Outcome.STALE_LEADER.value in finding for finding in findings):
         text += Outcome.STALE_LEADER.value
     seen = [it for it in Outcome if it.value in text and it is not Outcome.ONE_LEADER]
-    return [f"{outcome.value.capitalize()}: {MEANINGS[outcome]}." for outcome in seen]
+    return [Definition.of(it.value, f"{it.value.capitalize()}: {MEANINGS[it]}.") for it in seen]
 
 
 def _shows_failures(cell: Cell) -> bool:

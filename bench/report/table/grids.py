@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from enum import Enum, auto
 from itertools import groupby, zip_longest
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 from bench.report.data.axes import Value
 from bench.report.data.measures import SPLIT_BRAIN, SUCCEEDED, Caveat, Measure
@@ -48,6 +48,18 @@ class Entry(NamedTuple):
         """Return the text with its interval, and the lines below it."""
         first = f"{self.text} ({self.interval})" if self.interval else self.text
         return [first, *self.second.splitlines()]
+
+
+class Definition(str):
+    """A note that explains a word. The page shows it as a tooltip of that `term`."""
+
+    term: str
+
+    @classmethod
+    def of(cls, term: str, text: str) -> Self:
+        definition = cls(text)
+        definition.term = term
+        return definition
 
 
 class GridColumn(NamedTuple):

@@ -4,7 +4,9 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from bench.report.data.grouping import Variant
+from bench.report.table.grids import Definition
 from bench.trial.format_names_and_units import join_names
+from bench.trial.labels import NAMED_OPTIONS, label_options
 from bench.trial.parameter_units import split_parameters
 
 IDEAS = {
@@ -84,22 +86,14 @@ def describe_idea(variant: Variant) -> str | None:
 
 def label_with_options(variant: Variant) -> str:
     """Return a label with the options that have a name, as in `Raft + PreVote`."""
-    settings = variant.settings.split(",")
-    names = []
-    for (algorithm, option), name in OPTIONS.items():
-        if algorithm == variant.algorithm and name in OPTION_MEANINGS:
-            parameter, _, _ = option.partition("=")
-            settings = [word for word in settings if not word.startswith(f"{parameter}=")]
-            if option in variant.parameters.split(","):
-                names.append(name)
-    label = replace(variant, settings=",".join(settings)).label
-    # Elsewhere on the page, the bare name may stand for a variant with options
-    if not names and variant.algorithm == "raft":
-        return f"Plain {label}"
-    return " + ".join([label, *names])
+    named = NAMED_OPTIONS.get(variant.algorithm, {})
+    others = [word for word in variant.settings.split(",") if word.partition("=")[0] not in named]
+    label = replace(variant, settings=",".join(others)).label
+    return label_options(label, variant.algorithm, split_parameters(variant.parameters))
 
 
-def explain_options(ideas: Iterable[str]) -> str:
-    """Say what the options in some ideas mean; return an empty string if none needs that."""
+def explain_options(ideas: Iterable[str]) -> list[str]:
+    """Say what the options in some ideas mean."""
     text = " ".join(ideas)
-    return " ".join(f"{it}: {meaning}." for it, meaning in OPTION_MEANINGS.items() if it in text)
+    used = [option for option in OPTION_MEANINGS if option in text]
+    return [Definition.of(option, f"{option}: {OPTION_MEANINGS[option]}.") for option in used]

@@ -6,7 +6,7 @@ from bench.report.data.measures import IDLE_MESSAGES
 from bench.report.data.results import Results
 from bench.report.table.cells import Cell
 from bench.report.table.entries import NO_VALUE, Entries, format_tooltip, note_symptoms
-from bench.report.table.grids import Entry
+from bench.report.table.grids import Definition, Entry
 from bench.report.table.pattern_cells import is_fault
 from bench.report.table.sections import Section, list_sections
 from bench.trial.failure_detector import read_detector_parameters
@@ -54,4 +54,4 @@ def explain_delta(results: Results, section: Section) -> Iterator[str]:
         return
     delta, *others = trials["delta_s"].unique()
     flag = "--delta" if others else f"--delta ({format_setting(delta)} ms)"
-    yield f"{flag} {TRADE_OFF}."
+    yield Definition.of("Idle", f"{flag} {TRADE_OFF}.")

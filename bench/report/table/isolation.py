@@ -6,6 +6,7 @@ from bench.report.table.grids import Entry, Tone
 from bench.report.table.outcomes import BEFORE_FAULT, Ending, Outcome
 from bench.report.table.pattern_cells import SYMPTOMS, PatternCell, Property, measure_section
 from bench.report.table.sections import Section, list_sections
+from bench.trial.format_names_and_units import format_trial_counts
 
 
 def list_isolations(results: Results) -> list[Section]:
@@ -45,8 +46,21 @@ def _format_outcome(overlap: PatternCell, ending: Ending) -> Entry:
         elif not overlap.marked:
             lines.append(BEFORE_FAULT)
     lines += [ending.describe(it) for it in ending.symptoms if it in SYMPTOMS[Property.TERMINATION]]
+    tooltip = _format_tooltip(ending)
     if not lines:
-        return Entry(Outcome.ONE_LEADER.value if overlap.is_tested else overlap.text)
+        text = Outcome.ONE_LEADER.value if overlap.is_tested else overlap.text
+        return Entry(text, tooltip=tooltip)
     first, *others = lines
     tone = Tone.FAILURE if ending.is_wrong else Tone.PLAIN
-    return Entry(first, tone, "\n".join(others))
+    return Entry(first, tone, "\n".join(others), tooltip)
+
+
+def _format_tooltip(ending: Ending) -> str:
+    """Say how many trials are behind the worst one, and what they had."""
+    parts = [
+        f"worst of {format_trial_counts([ending.trials])}",
+        *map(ending.describe, ending.notable),
+    ]
+    if ending.overlap_s > 0:
+        parts.append(f"median time with two leaders {ending.format_ms(ending.overlap_s)} ms")
+    return "; ".join(parts)

@@ -25,7 +25,7 @@ from bench.report.table.entries import (
     list_with_older,
     note_symptoms,
 )
-from bench.report.table.grids import Grid
+from bench.report.table.grids import Definition, Grid
 from bench.report.table.ideas import (
     describe_idea,
     explain_options,
@@ -87,13 +87,13 @@ class Overview(NamedTuple):
         notes = []
         if grid.columns:
             notes += explain_reruns(grid.labels)
-            notes.append(explain_options(grid.ideas.values()))
+            notes += explain_options(grid.ideas.values())
             notes += define_terms(self.book, [column.head for column in grid.columns])
             for section in self.idle[:1]:
                 notes += explain_delta(self.book.main, section)
         else:
             notes += self._name_variants()
-        return list(filter(None, [*notes, *self.list_caveats()]))
+        return [*notes, *self.list_caveats()]
 
     def _name_variants(self) -> Iterator[str]:
         """Yield how each algorithm with options ran, for a run that has no row to say so."""
@@ -160,7 +160,7 @@ def make_overview(book: Results) -> Overview | None:
 def explain_graph(results: Results) -> Iterator[str]:
     """Yield what the measures of the winners mean, and who ran as an overlay."""
     for measure in list_winner_measures(results):
-        yield measure.definition
+        yield Definition.of(measure.name, measure.definition)
     if overlays := describe_overlays(results):
         yield f"{overlays}."
 

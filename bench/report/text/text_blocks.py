@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from bench.report.data.results import Results
 from bench.report.narrative.hosts_network import describe_network
-from bench.report.systems.advice import answer_service
+from bench.report.systems.advice import answer_service, has_locks
 from bench.report.table.axis_summary import AxisSummary, list_size_grids, summarise_sweep
 from bench.report.table.captions import describe_trials
 from bench.report.table.caveats import describe_measured_values
@@ -58,7 +58,7 @@ def list_blocks(
     blocks += [Entry(note, Tone.NOTE) for note in notes]
     # Several tables may need the same note
     blocks = [it for place, it in enumerate(blocks) if it not in blocks[:place]]
-    if not results.systems.trials.empty:
+    if has_locks(results):
         blocks.append(Entry(f"For a service: {answer_service(results).sentence}."))
     # In the terminal, the findings say who failed
     is_said = is_brief and (results.systems.trials.empty or sweep.is_complete)

@@ -44,7 +44,7 @@ class LiveSystem(LiveTrialClient[TrialResult]):
         # The worker sends an empty list once all processes run, or a result if they fail to start
         self.read(None)
         if self.result is not None:
-            raise HarnessError(self.result.error)
+            raise HarnessError(self.result.failed_start or self.result.error)
 
     def inject(self, *injections: Injection) -> None:
         with self.send_lock:

@@ -148,12 +148,20 @@ class SystemsEngine(Engine):
 
         Trials start in order of repetition, so an interrupted run has its first repetitions
         complete. Trials that the machine disturbed are rerun at the end.
+
+        Raises:
+            BadInputError: if no replica comes up in the first trial of a program.
         """
+        started = set[str]()  # the algorithms that have had a trial
         trials = sorted(planned, key=lambda one: one.rep)
         for left in reversed(range(MAX_TRIAL_ATTEMPTS)):
             again = list[Planned]()
             for index, result in run_concurrently([one.scenario for one in trials], SystemWorker):
                 one = trials[index]
+                name = one.scenario.algorithm
+                if result.failed_start and name not in started:
+                    raise BadInputError(f"{name}: {result.failed_start}")
+                started.add(name)
                 row = make_system_row(result, one.scenario, job.run, one.trial, one.rep)
                 if row.disturbed and left:
                     again.append(one)

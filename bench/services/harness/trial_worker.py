@@ -20,6 +20,7 @@ from typing import Any
 import msgspec
 
 from bench._support.host.stalls import MAX_STALL, describe_stall, watch_stalls
+from bench._support.text_files import escape_controls
 from bench.engines.base.fault_injector import FaultInjector
 from bench.services.harness.cluster_control import (
     FIRST_ELECTION_TIMEOUT,
@@ -42,7 +43,7 @@ from bench.services.infra.process_groups import (
 from bench.services.infra.supervisor import TRIAL_VARIABLE, Supervisor
 from bench.services.model import LIBRARIES, Recipe
 from bench.services.workload.leader_operations import Measures
-from bench.services.workload.program_replicas import Replicas
+from bench.services.workload.program_replicas import NoReplicaError, Replicas, omit_output
 from bench.services.workload.recipe_replicas import RecipeReplicas
 from bench.services.workload.server_observer import Ensemble
 from bench.services.workload.service_toml import Service
@@ -81,6 +82,8 @@ class TrialResult(msgspec.Struct, kw_only=True):
     # effective values of the parameters that the backend may adjust
     settings: dict[str, float] = {}
     error: str = ""  # what went wrong, if anything did
+    # Why no replica of a program came up. It quotes the program, so it is shown but never stored
+    failed_start: str = ""
 
 
 def failed_result(error: str) -> TrialResult:
@@ -350,9 +353,11 @@ def add_usage(
         asked, until = steady_requests
         seconds = (until - control.steady_since_ns) / 1e9
         idle = round((asked - control.startup_requests) / seconds, 3)
+    # Replicas that only talk to each other have no backend whose requests could be counted
+    if not isinstance(group, Replicas) or group.endpoints:
+        during = requests - control.pre_fault_requests
+        measures = measures._replace(requests=during, idle_requests_s=idle)
     return measures._replace(
-        requests=requests - control.pre_fault_requests,
-        idle_requests_s=idle,
         cpu_s=sum(usage.ru_utime + usage.ru_stime for usage in group.usage),
         max_rss_kb=max(usage.ru_maxrss for usage in group.usage),
         ctx_switches=sum(usage.ru_nvcsw + usage.ru_nivcsw for usage in group.usage),
@@ -397,6 +402,10 @@ def run_trials(
                 fixture = fixture or open_fixture(folder, environment)
                 fixture.viewer = pipe
                 result = fixture.run(request)
+            except NoReplicaError as error:
+                result = failed_result(omit_output(str(error)))
+                result.failed_start = escape_controls(str(error))
+                reset_fixture(fixture)
             # A failure of the backend, its adapter or this machine: the next trial may succeed
             except Exception as error:
                 kind = "" if isinstance(error, SetupError) else f"{type(error).__name__}: "

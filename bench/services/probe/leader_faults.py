@@ -26,7 +26,12 @@ from bench.services.probe.failover_measurements import (
 )
 from bench.services.probe.judge_findings import Limits, judge, severity
 from bench.services.workload.endpoint_variables import backend_variables
-from bench.services.workload.program_replicas import ACT_VARIABLE, Replicas, format_last_output
+from bench.services.workload.program_replicas import (
+    ACT_VARIABLE,
+    SHOWN_LAST_LINES,
+    Replicas,
+    format_last_output,
+)
 from bench.services.workload.program_spec import Program
 from bench.services.workload.replica_setup import run_shell
 from bench.trial.execution_record import FiredFault, StopReason
@@ -52,7 +57,6 @@ SETTLE_TIME = 1.0  # seconds without a leader change after which a fault is over
 FRESH_TURN_NS = 50_000_000  # for this long after it began, a job is unlikely to be over
 MAX_INJECTION_ATTEMPTS = 3  # the target may exit by itself just before the injection
 PREPARE_TIMEOUT = 120.0  # seconds
-SHOWN_LAST_LINES = 3  # of a replica's output, if no pattern matched
 SHOWN_ANSWER_LENGTH = 200  # characters of an answer that did not match
 # Each targets the leader; a rolling update targets every replica in turn
 FAULT_ACTIONS: dict[str, Callable[[Target], Action]] = {

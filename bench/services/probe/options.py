@@ -191,9 +191,11 @@ def choose_faults(
 def check_program(program: Program) -> None:
     """Reject a program whose description is invalid, or that cannot run here."""
     if problem := program.validation_error():
-        raise BadInputError(f"--{problem}")
-    if reason := program.skip_reason():
-        raise BadInputError(f"COMMAND: {reason}")
+        key, _, reason = problem.partition(": ")
+        option = "COMMAND" if key == "command" else f"--{key.replace('_', '-')}"
+        raise BadInputError(f"{option}: {reason}")
+    if refusal := program.skip_reason():
+        raise BadInputError(f"COMMAND: {refusal}")
 
 
 def parse_backends(through: str, program: Program) -> dict[str, str]:

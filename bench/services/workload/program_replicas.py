@@ -60,6 +60,7 @@ ACT_VARIABLE = "ELECTION_BENCH_ACT"
 INITIAL_BACKOFF = 0.2
 MAX_BACKOFF = 2.0  # seconds
 MAX_STARTUP_EXITS = 3  # how often a replica may exit before any has led
+SHOWN_LAST_LINES = 3  # of a replica's output, if it fails to start or to lead
 # in place of a kind of partition: the backend closes all connections and refuses new ones
 BACKEND_DOWN = "backend down"
 PORT_TAKEN = re.compile("EADDRINUSE|address already in use", re.IGNORECASE)
@@ -70,6 +71,10 @@ COMMAND_POLL_INTERVAL = 0.2  # seconds between two runs of an `ask` command
 COMMAND_TIMEOUT = 5 * ANSWER_TIMEOUT
 SIGTERM_REACTION_TIME = 1.0  # seconds for which a replica without a visible handler is watched
 TEARDOWN_GRACE = 2.0  # seconds that a replica gets to release its lock at the end of the trial
+
+
+class NoReplicaError(SetupError):
+    """No replica of a program came up. The message may quote the program; see `omit_output`."""
 
 
 class Exit(msgspec.Struct, frozen=True):
@@ -329,7 +334,7 @@ class Replicas(ProcessGroup):
             else:
                 pid = spawn(command, preexec_fn=become, **options)
         except OSError as error:
-            raise SetupError(
+            raise NoReplicaError(
                 f"{self.program.command[0]!r} does not start: {error.strerror}"
             ) from None
         finally:
@@ -380,7 +385,7 @@ class Replicas(ProcessGroup):
             is_over = wait_until(lambda: not self.leftover_processes(who), CHILD_EXIT_TIMEOUT)
             if not is_over:
                 how = "start it so that it stays in the foreground"
-                raise SetupError(f"the program went to the background; {how}")
+                raise NoReplicaError(f"the program went to the background; {how}")
         self.crash(who)
         self.readers[who].join(1)  # until its last output is read
         error = self.outputs[who].last_error()
@@ -393,13 +398,15 @@ class Replicas(ProcessGroup):
         times = sum(it.who == who for it in self.exits)
         if times < MAX_STARTUP_EXITS or self.detector.intervals or self.has_ever_led:
             return
-        last = format_last_output(end.last)
-        if self.program.stored:
-            last = "election-bench try shows what it printed"
+        # The reason may stand above the last lines, as above a program's usage
+        lines = self.outputs[who].tail(SHOWN_LAST_LINES)
+        if error not in lines:
+            lines = f"{error} / … / {lines}"
+        last = format_last_output(lines, SHOWN_LAST_LINES)
         how = f"exited {times} times {end.how}"
         if self.program.contained and status == 0:
             last += "; start it so that it stays in the foreground"
-        raise SetupError(f"replica {who + 1} {how} before any replica led; {last}")
+        raise NoReplicaError(f"replica {who + 1} {how} before any replica led; {last}")
 
     def leftover_processes(self, who: int) -> set[int]:
         """Return the remaining processes of a replica whose main process has exited.

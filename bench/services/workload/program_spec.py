@@ -5,15 +5,19 @@ import re
 import shlex
 import shutil
 from collections.abc import Mapping, Sequence
+from difflib import get_close_matches
 
 import msgspec
 
-# `${dir}` and `${shared}` are variables of a shell
-PLACEHOLDER = re.compile(r"\{(id|address|peers)(:\d+)?\}|(?<!\$)\{(dir|shared|env:\w+)\}")
+# `${dir}`, `${shared}` and `${others}` are variables of a shell
+PLACEHOLDER = re.compile(r"\{(id|address)(:\d+)?\}|(?<!\$)\{(dir|shared|env:\w+)\}")
 # A template that is filled in once for each replica; it may contain two levels of braces
 PEER_TEMPLATE = re.compile(
-    r"\{(peers|others|each):(?!\d+\})((?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})+)\}"
+    r"(?<!\$)\{(peers|others|each)(?:(:\d+)?|:((?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})+))\}"
 )
+PLACEHOLDER_NAMES = ("id", "address", "dir", "shared", "env", "peers", "others", "each")
+# Not `${HOME}` of a shell, `%{http_code}` of curl, or a template such as `{{name}}`
+LIKE_PLACEHOLDER = re.compile(r"(?<![$%{])\{([A-Za-z]\w*)(?::([^\s{}]*))?\}")
 TERM_GROUPS = ("term", "token")  # the names of a group that captures a term or a fencing token
 
 
@@ -22,9 +26,10 @@ def fill_placeholders(
 ) -> str:
     """Fill in the placeholders of `text` for the replica `who`.
 
-    `{id}` is its number from 1, `{address}` its address, and `{peers:7000}` all addresses, each
-    with that port. `{peers:TEMPLATE}` fills in the template for each replica and joins the results
-    with commas, `{others:TEMPLATE}` omits `who`, and `{each:TEMPLATE}` joins them with newlines.
+    `{id}` is its number from 1, and `{address}` its address. `{peers:TEMPLATE}` fills in the
+    template for each replica and joins the results with commas, `{others:TEMPLATE}` omits `who`,
+    and `{each:TEMPLATE}` joins them with newlines. A port in place of the template, as in
+    `{peers:7000}`, stands for the address with that port.
     `values` holds `dir`, `shared`, and `env:NAME` for each environment variable.
     """
 
@@ -33,16 +38,15 @@ def fill_placeholders(
         if found[1] == "others":
             peers.remove(who)
         separator = "\n" if found[1] == "each" else ","
-        return separator.join(fill_placeholders(found[2], it, addresses, values) for it in peers)
+        template = found[3] or "{address}" + (found[2] or "")
+        return separator.join(fill_placeholders(template, it, addresses, values) for it in peers)
 
     def write(found: re.Match[str]) -> str:
         if found[3]:
             return values.get(found[3], found[0])
         if found[1] == "id":
             return str(who + 1)
-        port = found[2] or ""
-        named = addresses if found[1] == "peers" else addresses[who : who + 1]
-        return ",".join(address + port for address in named)
+        return addresses[who] + (found[2] or "")
 
     return PLACEHOLDER.sub(write, PEER_TEMPLATE.sub(write_peers, text))
 
@@ -54,11 +58,27 @@ def fill_command(
     words = []
     for word in command:
         filled = fill_placeholders(word, who, addresses, values)
-        if word.startswith("{each:"):
+        if word.startswith(("{each:", "{each}")):
             words += filled.split()
         else:
             words.append(filled)
     return words
+
+
+def find_unknown_placeholder(text: str) -> str | None:
+    """Return what is meant as a placeholder in a text, but would reach the replica as it is.
+
+    A single word has no other use for braces. A script or a file has, so there only a port or a
+    misspelled name gives a placeholder away.
+    """
+    is_word = len(text.split()) == 1
+    left = PLACEHOLDER.sub("", PEER_TEMPLATE.sub(r"\3", text))
+    for found in LIKE_PLACEHOLDER.finditer(left):
+        has_port = re.fullmatch(r"\d{4,5}", found[2] or "")
+        is_misspelled = get_close_matches(found[1].lower(), PLACEHOLDER_NAMES, cutoff=0.85)
+        if is_word or has_port or is_misspelled:
+            return found[0]
+    return None
 
 
 def read_term(found: re.Match[str]) -> int:
@@ -90,26 +110,27 @@ class Program(msgspec.Struct, frozen=True, kw_only=True):
     environment: dict[str, str] = {}  # the whole environment; it may contain passwords
     # `host:port` of the servers that were started for it, which it must not learn from replies
     hidden: Sequence[str] = ()
-    # whether error messages are stored, and so must not quote the program's output
+    # whether it is part of a stored run, whose trials must compare with those of earlier runs
     stored: bool = False
 
     @property
-    def templates(self) -> str:
-        """Return all text that may contain placeholders."""
-        texts = (*self.command, self.ask, self.init, self.after_start, *self.files.values())
-        return " ".join(filter(None, texts))
+    def templates(self) -> list[tuple[str, str]]:
+        """Return each text that may contain placeholders, after its option."""
+        texts = [("command", word) for word in self.command]
+        texts += [("files", text) for text in self.files.values()]
+        steps = {"ask": self.ask, "init": self.init, "after_start": self.after_start}
+        return texts + [(option, text) for option, text in steps.items() if text]
 
     @property
     def has_peers(self) -> bool:
         """Return whether the replicas are given each other's addresses."""
-        return "{peers" in self.templates or PEER_TEMPLATE.search(self.templates) is not None
+        return any(PEER_TEMPLATE.search(text) for _, text in self.templates)
 
     @property
     def needs_addresses(self) -> bool:
         """Return whether each replica needs its own IP address."""
-        return self.has_peers or any(
-            it[1] == "address" for it in PLACEHOLDER.finditer(self.templates)
-        )
+        names = (it[1] for _, text in self.templates for it in PLACEHOLDER.finditer(text))
+        return self.has_peers or "address" in names
 
     @property
     def logs_leadership(self) -> bool:
@@ -155,7 +176,16 @@ class Program(msgspec.Struct, frozen=True, kw_only=True):
         for name in self.files:
             if name in ("", ".", "..") or "/" in name:
                 return f"files: {name!r} is not a plain file name, such as server.conf"
-        return self.ask_error()
+        return self.placeholder_error() or self.ask_error()
+
+    def placeholder_error(self) -> str | None:
+        """Return which placeholder is unknown, or None if none is."""
+        for option, text in self.templates:
+            if unknown := find_unknown_placeholder(text):
+                known = "{id}, {address}, {dir}, {shared}, {peers:PORT}, {others:PORT}, {each:PORT}"
+                literal = "{env:NAME}, which can also pass on braces"
+                return f"{option}: {unknown} is no placeholder; write {known} or {literal}"
+        return None
 
     def ask_error(self) -> str | None:
         """Return what is wrong with `ask`, or None if nothing is."""

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from algorithms import ALGORITHMS
 from bench.engines.base.validate_grid import needs_perfect_detector
 from bench.engines.simulate.recording import record
-from bench.live.leadership import LEADERLESS, Headline
+from bench.live.leadership import LEADERLESS, NO_QUORUM, Headline
 from bench.live.view_model import LiveView, LiveViewModel
 from bench.report.data.classification import Outcome
 from bench.report.data.load import load_results
@@ -108,6 +108,8 @@ def name_outcome(watched: Watched) -> str | None:
     """Return what the page calls two leaders since the first fault, from which the row counts."""
     last = watched.views[-1]
     names = {name for name, ms in measure_strip(last, watched.execution.began, watched.execution.end).items() if ms}
+    seen = measure_headlines(watched.views, watched.execution.began, watched.execution.end)
+    names |= {name for name, ms in seen.items() if ms}  # the strip has `no quorum` for two stale leaders
     names.add(last.headline.state)  # the last event may have brought the second leader
     # A row counts violations even before the first fault
     words = "Split brain" if watched.row.violations else "have both won"
@@ -126,10 +128,13 @@ def test_the_view_agrees_with_the_row(seeds: range, tmp_path: Path) -> None:
         where = f"seed {seed}: {row.algorithm} under {row.fault}"
         tolerance = ROUNDING_MS * len(views[-1].strip)
         interval = execution.began, execution.end
-        for ms in (measure_strip(views[-1], *interval), measure_headlines(views, *interval)):
-            with_two = sum(ms[name] for name in TwoLeaders)
-            assert with_two == pytest.approx(1000 * row.overlap_s, abs=tolerance), where
-            assert ms[LEADERLESS] == pytest.approx(1000 * row.leaderless_s, abs=tolerance), where
+        strip, headlines = measure_strip(views[-1], *interval), measure_headlines(views, *interval)
+        with_two = sum(headlines[name] for name in TwoLeaders)
+        assert with_two == pytest.approx(1000 * row.overlap_s, abs=tolerance), where
+        assert headlines[LEADERLESS] == pytest.approx(1000 * row.leaderless_s, abs=tolerance), where
+        for names_alike in ([LEADERLESS], [TwoLeaders.SPLIT_BRAIN], [TwoLeaders.STALE_LEADER, NO_QUORUM]):
+            painted, said = (sum(ms[name] for name in names_alike) for ms in (strip, headlines))
+            assert painted == pytest.approx(said, abs=tolerance), where
         assert not (row.violations and TwoLeaders.STALE_LEADER in dict(views[-1].strip).values()), where
         rows.append(replace(row, trial=len(rows)))
         names.append((name_outcome(watched), where))
@@ -217,7 +222,7 @@ def test_leaders_stay_stale_when_the_last_successor_crashes(leaders: int, state:
     view_model.follow(click(5, leaders - 1, EventKind.CRASH))
     view = view_model.show(7 * 10**9)
     assert view.headline == Headline(state, pytest.approx(2000), f"No leader has a quorum. {stale}")
-    assert (view.leaders, view.strip[-1][1], view.nodes[0].stale) == ([], state, True)
+    assert (view.leaders, view.strip[-1][1], view.nodes[0].stale) == ([], NO_QUORUM, True)
 
     # The outage goes on while they step down, and only that part is leaderless
     view_model.follow(Event(8 * 10**9, it, EventKind.EPOCH, term=9) for it in range(leaders - 1))

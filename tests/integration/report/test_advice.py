@@ -12,10 +12,12 @@ from bench.report.systems.advice import answer_service
 from bench.report.systems.claims import Advice, Claim, NotFaster, NotRecommended
 from bench.report.systems.recipe_rating import rate_recipes
 from bench.report.text.terminal_summary import summary_table
+from bench.report.text.text_blocks import list_blocks
 from bench.trial.format_names_and_units import fault_title
 from bench.trial.row import SystemTrial, Trial
 from tests.helpers.fake_runs import make_trial, row_of, write_run
 from tests.helpers.fake_system_runs import HANG, recipe, results_of, systems, timed
+from tests.helpers.written_runs import run_of, system_trials
 
 ALONE = "partition:leader-alone,for=800ms"
 ClaimType = TypeVar("ClaimType", bound=Claim)
@@ -160,3 +162,20 @@ def test_the_page_shows_real_systems(tmp_path: Path) -> None:
     assert "operations of stale leaders" in answer
     for fault in ("leader-crash", HANG):  # the answer and the table say the same
         assert f"in {row_of(text, 'everything', 'etcd-lease', fault_title(fault))['Leaderless, ms']} ms" in answer
+
+
+@pytest.mark.usefixtures("no_figures")
+@pytest.mark.parametrize(
+    ("columns", "has_lock"),
+    [
+        ({"algorithm": "etcd"}, False),
+        ({"algorithm": "peers.toml"}, False),
+        ({"algorithm": "peers.toml", "schema": 11, "requests": 0, "idle_requests_s": 0.0}, False),
+        ({"algorithm": "lock.toml", "schema": 11, "requests": 4, "idle_requests_s": 0.0}, True),
+    ],
+)
+def test_only_a_run_with_a_lock_has_requests_and_advice_on_locks(tmp_path: Path, columns: dict, has_lock: bool) -> None:
+    results = run_of(tmp_path / "run", system_trials(count=3, **columns))
+    assert results.trials["idle_requests_s"].notna().any() == has_lock
+    assert any(str(it[0]).startswith("For a service") for it in list_blocks(results)) == has_lock
+    assert ('id="advice"' in build_report(results).read_text()) == has_lock

@@ -39,6 +39,15 @@ def tune(tmp_path, monkeypatch, capfd):
     return run
 
 
+def test_the_answer_names_all_elections_whose_leaderless_time_it_has(tune):
+    result = tune("--loss", "0.15", "--heartbeats", "5", "--observe", "10s", "--pauses", "3s/1h", "--timeouts", "1s")
+    (found,) = result["candidates"]
+    from_loss = found["leaderless_s_per_day"]["loss and jitter"] / found["failover_mean_s"]
+    charged = 24 * found["causes"]["pauses"]["per_hour"] + from_loss
+    assert charged > 2 * 24 * found["spurious_per_hour"] > 0
+    assert result["answer"][1].endswith(f"spurious elections: {float(f'{charged:.2g}'):g}/day expected.")
+
+
 def test_a_longer_timeout_trades_failover_time_for_fewer_spurious_elections(tune, tmp_path):
     network = ("--latency", "lognormal:5ms:0.8", "--loss", "0.02", "--pauses", "none", "--disk", "0")
     result = tune(*network, "--timeouts", "30ms,500ms", "--observe", "20s")

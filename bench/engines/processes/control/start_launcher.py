@@ -17,9 +17,14 @@ if TYPE_CHECKING:
 
 
 def launch(
-    guard: "Guard", module: str = "bench.engines.processes.control.launcher"
+    guard: "Guard",
+    module: str = "bench.engines.processes.control.launcher",
+    is_detached: bool = False,
 ) -> tuple[int, int]:
-    """Start a launcher, the `main` of `module`; return its connection's descriptor and its pid."""
+    """Start a launcher, the `main` of `module`; return its connection's descriptor and its pid.
+
+    One that `is_detached` gets none of the signals to our process group, such as a terminal's.
+    """
     # The launcher imports this file, too, and needs none of these
     from bench._support.host.children import start_child
     from bench._support.host.guard import SCRATCH_VARIABLE
@@ -27,7 +32,7 @@ def launch(
     from bench.errors import REPEATABLE
 
     output = output_of_children() or 2
-    group = {} if guard.group is None else {"setpgroup": guard.group}
+    group = {"setpgroup": guard.group or 0} if guard.group or is_detached else {}
     ours, theirs = socketpair()
     with theirs:
         theirs.set_inheritable(True)

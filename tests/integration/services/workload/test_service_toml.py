@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from bench.runs.storage.reader import read_rows
 from bench.services.harness.options_and_rows import lease_duration
 from bench.services.harness.resolve_adapter import load_adapter
 from bench.services.harness.trial_worker import TrialRequest, TrialWorker
@@ -77,6 +78,7 @@ def test_a_program_is_looked_for_beside_its_description(tmp_path: Path) -> None:
         ("command = 'x'\nas = 'pod'", "as = 'pod' is not right; write service or container"),
         ("command = 'x'\nstops = 'x'", "stops: it needs leads"),
         ("command = 'x'\nleads = '('", "'(' is not a regular expression"),
+        ("command = 'x {other:7000}'", "command: {other:7000} is no placeholder; write {id}"),
         ("command", "cannot load"),
     ],
 )
@@ -85,6 +87,24 @@ def test_a_wrong_file_is_refused_in_one_line(text: str, says: str, tmp_path: Pat
     told = bench("run", "-a", "mine.toml", "-n", "3", cwd=tmp_path, code=2).stderr
     assert says in told
     assert len(told.splitlines()) == 1
+
+
+def test_a_run_stops_with_the_last_lines_of_a_program_that_never_comes_up(tmp_path: Path) -> None:
+    (tmp_path / "replica.sh").write_text("echo starting; echo 'bad password' >&2; exit 1")
+    (tmp_path / "mine.toml").write_text("command = 'sh replica.sh'\nleads = 'won'")
+    told = bench("run", "-a", "mine.toml", "-n", "2", "-t", "12", "-o", "run", cwd=tmp_path, code=2).stderr
+    assert told.splitlines()[-1].endswith("starting / bad password")
+    assert read_rows(tmp_path / "run") == []
+    assert not any(b"bad password" in it.read_bytes() for it in (tmp_path / "run").rglob("*.*"))
+
+
+def test_a_program_without_a_backend_has_no_count_of_requests(tmp_path: Path) -> None:
+    (tmp_path / "mine.toml").write_text("command = ['sh', '-c', 'echo won; sleep 99']\nleads = 'won'")
+    lane = TrialWorker(str(tmp_path / "mine.toml"), {})
+    lane.submit(TrialRequest(n=1, plan=Plan(()), settle_time=0.1, horizon=20))
+    seen = lane.finish()
+    lane.close()
+    assert (seen.leaders, seen.measures.requests, seen.measures.idle_requests_s) == ({0}, None, None)
 
 
 def test_the_replicas_of_a_run_have_the_environment_of_the_user(
