@@ -163,7 +163,7 @@ def test_a_trial_is_repeated_without_loading_the_other_algorithms(tmp_path, flag
     of_spy, of_raft = command("replay run 2"), command("replay run 3")
     assert (of_spy.returncode, of_raft.returncode) == (2, 0)
     assert "if you trust it, add -a spy.py" in of_spy.stderr
-    assert of_raft.stdout.startswith("Raft + PreVote + CheckQuorum, n=3")
+    assert of_raft.stdout.startswith("raft, n=3")
     assert not (tmp_path / "loaded").exists()
 
 

@@ -12,6 +12,7 @@ from bench.report.compare.by_algorithm import describe_algorithms
 from bench.report.compare.compare import compare_runs
 from bench.report.page.html_report import build_report
 from tests.helpers.commands import bench
+from tests.helpers.figures import draw_only
 
 PROGRAM = """\
 from algorithms.complete.bully import Bully, Coordinator
@@ -59,8 +60,8 @@ def test_without_the_events_of_one_run_the_line_only_lacks_the_cause(runs: Path,
     assert line.endswith("in 4 of 4 cells (n = 3 to 5: first election and leader-crash)")
 
 
-@pytest.mark.usefixtures("no_figures")
-def test_the_page_opens_with_the_verdict_and_the_lines_of_compare(runs: Path) -> None:
+def test_the_page_opens_with_the_verdict_and_the_lines_of_compare(runs: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    draw_only(monkeypatch)  # `make mutation` loads no conftest.py, and so lacks `no_figures`
     done = bench("compare", str(runs / "before"), str(runs / "chatty"), code=1)
     first, *_, verdict = done.stdout.splitlines()
     assert first.startswith("Edited: more messages (Coordinator), ")
