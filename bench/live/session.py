@@ -106,6 +106,8 @@ class LiveSession:
                 self.begin(trial)
                 yield trial
                 self.watch(trial)
+                if self.is_ending():  # the page's clock must not run on while the trial is stored
+                    self.end(COMMAND_ENDED)
                 self.store(trial)
             self.is_starting = True
 

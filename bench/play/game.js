@@ -459,7 +459,7 @@ if (!isFile) setInterval(checkCommand, CHECK_AGAIN);
 
 for (const [goal, label] of Object.entries(page.goals)) $("#goal").add(new Option(label, goal));
 $("#goal").value = page.goal;
-document.title = $("h1").textContent = page.level ? page.title : `Cause split brain: ${page.title}`;
+document.title = $("h1").textContent = page.title;
 if (page.level) {
   const at = number => (isFile ? `${number}.html` : `../${number}/`);
   $("nav").hidden = false;

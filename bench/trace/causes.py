@@ -169,12 +169,18 @@ def describe_downtime(log: Log, path: CriticalPath) -> Iterator[str]:
 
 def describe_two_leaders(log: Log) -> Iterator[str]:
     """Yield for how long several nodes led, and what the row calls that. It is on no path."""
-    overlaps = [it for it in list_shown_periods(log) if name_overlap(log, it)]
+    periods = list(list_shown_periods(log))
+    overlaps = [it for it in periods if name_overlap(log, it)]
+    if not overlaps:
+        return
+    what = "A stale leader" if overlaps[0].stale else "Split brain"
     seconds = log.overlap_s
     if seconds is None and not log.left_out:  # an older log
         seconds = sum(it.seconds for it in overlaps)
-    if overlaps and seconds and seconds > MIN_OVERLAP_S:
-        what = "A stale leader" if overlaps[0].stale else "Split brain"
+    # The row counts only until the last event, however long the nodes then stayed as they were
+    if overlaps[-1] is periods[-1] and not log.left_out:
+        yield f"{what} until the trial ended."
+    elif seconds and seconds > MIN_OVERLAP_S:
         yield f"{what} for {format_ms(seconds)} ms."
 
 

@@ -13,18 +13,20 @@ from bench.trace.playback import make_playback
 from bench.trial.events import Log
 
 TEMPLATE_DIRECTORY = Path(__file__).parent
+SHARED_PARTS = ("stage.css", "stage.js", "alert.css", "alert.js")
 
 
 def fill_template(template: Path, data: Any) -> str:
     """Return a template with its data and the CSS and JavaScript that it names embedded."""
     html = template.read_text(encoding="utf-8")
-    shared = [TEMPLATE_DIRECTORY / name for name in ("stage.css", "stage.js")]
+    shared = [TEMPLATE_DIRECTORY / name for name in SHARED_PARTS]
     own = [template.with_suffix(suffix) for suffix in (".css", ".js")]
     for part in (*shared, *own):
         if part.name.upper() in html:
-            # Indentation would only add to the size of every page
-            lines = part.read_text(encoding="utf-8").splitlines()
-            html = html.replace(part.name.upper(), "".join(f"{it.lstrip()}\n" for it in lines))
+            # Indentation and comments would only add to the size of every page
+            lines = map(str.lstrip, part.read_text(encoding="utf-8").splitlines())
+            code = "".join(f"{line}\n" for line in lines if not line.startswith("//"))
+            html = html.replace(part.name.upper(), code)
     return html.replace('"TRIAL"', format_script_data(data))
 
 

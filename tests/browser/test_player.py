@@ -193,6 +193,14 @@ def test_split_brain_is_red_and_the_last_step_says_for_how_long(tab: Any, tmp_pa
     assert f"Split brain for {1e3 * simulated(*trial).overlap_s:.0f} ms." in page.inner_text("li.end")
 
 
+def test_a_split_brain_that_lasts_has_no_length(tab: Any, tmp_path: Path) -> None:
+    page = open_trial(
+        tab, tmp_path, "bully", faults="partition:leader-alone,for=5s", detector="heartbeat", horizon="1s"
+    )
+    page.keyboard.press("End")
+    assert page.inner_text("li.end").endswith("Split brain until the trial ended.")
+
+
 def test_a_paused_leader_that_steps_down_as_it_resumes_raises_no_alarm(tab: Any, tmp_path: Path) -> None:
     page = open_player(tab, tmp_path, "raft", 5, "pause:leader,for=40ms")
     look = "[document.querySelector('#notes').textContent, document.querySelectorAll('#stage .leads').length]"

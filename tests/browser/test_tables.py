@@ -89,6 +89,7 @@ def test_the_filter_takes_a_phrase_as_a_whole_and_a_number_for_what_it_stands_be
     assert search(page, "700", "Election") == {"crash and recovery after 700 ms", "leader paused for 700 ms"}
     for percent in (5, 10):
         assert search(page, f"loss {percent}", "Election") == {f"crash, {percent}% loss, simulated"}
+    assert not any("no majority" in it for it in search(page, "raft leader crash", "Election"))
     assert search(page, "lamp", "Algorithm") == {"Lamport (clock)"}
     assert search(page, "ully", "Algorithm") == set()
 

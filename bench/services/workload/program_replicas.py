@@ -314,6 +314,10 @@ class Replicas(ProcessGroup):
             die_with_parent(parent)
 
         environment = self.make_environment(who, self.program.contained)
+        if unset := self.program.find_unset(environment):
+            raise NoReplicaError(
+                f"{{env:{unset}}}: there is no such variable; export {unset} first"
+            )
         self.setup.write_files(who, environment)
         values = self.setup.list_values(who, environment)
         command = fill_command(self.program.command, who, self.addresses, values)

@@ -71,6 +71,9 @@ def find_unknown_placeholder(text: str) -> str | None:
     A single word has no other use for braces. A script or a file has, so there only a port or a
     misspelled name gives a placeholder away.
     """
+    for found in PEER_TEMPLATE.finditer(text):
+        if found[3] and "{" not in found[3]:  # it names no replica, as in `{others: 7000}`
+            return found[0]
     is_word = len(text.split()) == 1
     left = PLACEHOLDER.sub("", PEER_TEMPLATE.sub(r"\3", text))
     for found in LIKE_PLACEHOLDER.finditer(left):
@@ -186,6 +189,12 @@ class Program(msgspec.Struct, frozen=True, kw_only=True):
                 literal = "{env:NAME}, which can also pass on braces"
                 return f"{option}: {unknown} is no placeholder; write {known} or {literal}"
         return None
+
+    def find_unset(self, environment: Mapping[str, str]) -> str | None:
+        """Return the variable of an `{env:NAME}` that an environment lacks, or None."""
+        names = (it[3] or "" for _, text in self.templates for it in PLACEHOLDER.finditer(text))
+        variables = (name.removeprefix("env:") for name in names if name.startswith("env:"))
+        return next((it for it in variables if it not in environment), None)
 
     def ask_error(self) -> str | None:
         """Return what is wrong with `ask`, or None if nothing is."""

@@ -70,7 +70,7 @@ def test_a_step_is_all_that_a_node_does_at_once() -> None:
     assert [step.text for step in play.steps if step.state == "down"] == ["crashes (leader-crash)"]
     assert play.steps[-2:] == [
         PlaybackStep(1, 1.585, "gets Leader(id=2) from 1", 2, 2, mark="swallowed"),
-        PlaybackStep(-1, 1.585, "elected 2, 5 messages"),
+        PlaybackStep(-1, 1.585, "elected 2, 5 messages\nDowntime: 0.941 ms."),
     ]
     assert [step.time >= 0 for step in play.steps].index(True) == play.setup
 

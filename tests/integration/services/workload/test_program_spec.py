@@ -34,6 +34,7 @@ def test_placeholders_are_filled_in(text: str, filled: str) -> None:
     [
         ("--port={port}", "{port}"),
         ("{peers:n{id}={host}}", "{host}"),
+        ("{others: 7000}", "{others: 7000}"),
         ("{dir:7000}", "{dir:7000}"),
         ("exec server --join {other:7000}", "{other:7000}"),
         ("exec server --join {nodes:7000}", "{nodes:7000}"),

@@ -98,6 +98,13 @@ def test_a_run_stops_with_the_last_lines_of_a_program_that_never_comes_up(tmp_pa
     assert not any(b"bad password" in it.read_bytes() for it in (tmp_path / "run").rglob("*.*"))
 
 
+def test_a_variable_that_is_not_set_reaches_no_replica(tmp_path: Path) -> None:
+    (tmp_path / "mine.toml").write_text("command = 'touch {env:NOT_SET}'\nleads = 'won'")
+    told = bench("run", "-a", "mine.toml", "-n", "2", "-o", "run", cwd=tmp_path, code=2).stderr
+    assert told.endswith("there is no such variable; export NOT_SET first\n")
+    assert not (tmp_path / "{env:NOT_SET}").exists()
+
+
 def test_a_program_without_a_backend_has_no_count_of_requests(tmp_path: Path) -> None:
     (tmp_path / "mine.toml").write_text("command = ['sh', '-c', 'echo won; sleep 99']\nleads = 'won'")
     lane = TrialWorker(str(tmp_path / "mine.toml"), {})
