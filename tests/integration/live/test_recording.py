@@ -18,13 +18,21 @@ from tests.helpers.nightly import parametrize
 from tests.helpers.waiting import wait_until
 
 
+def heed_signals() -> None:
+    """Undo `nohup` and a shell's `&`, under which the tests themselves may run."""
+    for one in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
+        signal.signal(one, signal.SIG_DFL)
+
+
 class Recording:
     """The command in a process group of its own, with a terminal as its output, and one crash."""
 
     def __init__(self, out: Path) -> None:
         terminal, theirs = pty.openpty()
         words = [sys.executable, "-m", "bench", "live", "bully", "-n", "3", "--no-browser", "-o", str(out)]
-        self.command = subprocess.Popen(words, stdout=theirs, stderr=theirs, cwd=ROOT, start_new_session=True)
+        self.command = subprocess.Popen(
+            words, stdout=theirs, stderr=theirs, cwd=ROOT, start_new_session=True, preexec_fn=heed_signals
+        )
         os.close(theirs)
         self.terminal = os.fdopen(terminal)
         self.address = self.terminal.readline().strip()

@@ -119,14 +119,18 @@ def test_a_run_stores_no_password(tmp_path: Path) -> None:
         (tmp_path / f"{name}.toml").write_text(
             f'command = {command}\nthrough = "DATABASE_URL=postgres"\nleads = "became leader"'
         )
-    options = ("-a", "leads.toml,fails.toml,postgres-lock", "-n", "2", "-f", "leader-crash", "-t", "1", "-o", "run")
+    options = ("-a", "leads.toml,postgres-lock", "-n", "2", "-f", "leader-crash", "-t", "1", "-o", "run")
     done = run_command("election-bench", "run", *options, cwd=tmp_path)
     trials = {row["algorithm"]: row for row in rows(tmp_path / "run")}
     assert trials["leads.toml"]["failover_s"]
     assert trials["postgres-lock"]["failover_s"]
-    assert "exited 3 times" in trials["fails.toml"]["error"]
     assert (tmp_path / "run" / "report.html").exists()
     check_untold(passwords, tmp_path / "run", done.stdout, done.stderr)
+
+    # As with `try`, the last lines of a program that fails to start are shown, but not stored
+    failed = bench("run", "-a", "fails.toml", "-n", "2", "-t", "1", "-o", "failed", cwd=tmp_path, code=2)
+    assert "exited 3 times" in failed.stderr
+    check_untold(passwords, tmp_path / "failed", failed.stdout)
 
 
 @parametrize("through", ["PGHOST:PGPORT"], nightly=["DATABASE_URL"])

@@ -30,7 +30,10 @@ def read_column(run):
     ],
 )
 def test_the_outcome_has_the_longest_time_with_two_leaders(tmp_path, name, columns, entry):
-    assert read_column(run_of(tmp_path / "run", trials(name, **ISOLATED | columns))).entries == [entry]
+    rows = trials(name, **ISOLATED | columns)
+    (shown,) = read_column(run_of(tmp_path / "run", rows)).entries
+    assert shown._replace(tooltip="") == entry
+    assert shown.tooltip.startswith(f"worst of {len(rows)} trial")
 
 
 @pytest.mark.parametrize(
