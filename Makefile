@@ -195,7 +195,7 @@ doubt: setup # fuzz the engines against each other, and reports against their ro
 
 ## Repeat a study
 
-STUDY_RULES := tests/tools/studies/studies.mk
+STUDY_RULES := bench/tools/studies/studies.mk
 -include $(STUDY_RULES)
 
 study: $(addprefix study-,$(filter $(STUDIES),$(NAME))) # list the studies; NAME=papers runs one, and ARGS='...' passes arguments to it
@@ -209,10 +209,10 @@ endif
 ## Maintain
 
 pictures: $(BIN)/playwright # take the screenshots of the README; needs Chromium
-	$(BIN)/python -m tests.tools.docs.pictures
+	$(BIN)/python -m bench.tools.docs.pictures
 
 pages: .venv/installed-docs # build the web site that .github/workflows/pages.yml publishes, in build/pages
-	$(BIN)/python -m tests.tools.docs.site
+	$(BIN)/python -m bench.tools.docs.site
 
 versions: setup # pin the newest compatible dependencies in tests/constraints.txt
 	$(BIN)/python -m tests.tools.versions renew

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-__version__ = "0.11.0"
+__version__ = "0.12.0"
 
 OUT_OF_MEMORY = "out of memory"
 MORE_MEMORY = "use fewer nodes, or allow more memory"

@@ -4,7 +4,7 @@ A *guard* stops an algorithm that does far more than any election needs. That co
 horizon. Any other limit says nothing about the algorithm, so a trial beyond it is invalid.
 
 To add such a limit, check it before the run or raise `LimitError`, and list it in `LIMITS` of
-`tests/tools/docs/reference.py`, from which the manual's table is written.
+`bench/tools/docs/reference.py`, from which the manual's table is written.
 """
 
 import math

@@ -8,12 +8,12 @@ import pytest
 from bench import api
 from bench.plotting.figure_style_and_save import format_svg
 from bench.report.data.load import load_results
+from bench.tools.docs.pages import DOCS, PAGES, SHELL_BLOCK, carry_out_page, drawn_files
 from tests import ROOT
 from tests.conftest import Expect
 from tests.helpers.manual import CATALOGUES
 from tests.helpers.needs import need
 from tests.helpers.nightly import parametrize
-from tests.tools.docs.pages import DOCS, PAGES, SHELL_BLOCK, carry_out_page, drawn_files
 
 COMMANDS = {page: " ".join(SHELL_BLOCK.findall(page.read_text())) for page in PAGES}
 WITH_COMMANDS = [page for page in PAGES if COMMANDS[page]]

@@ -1,7 +1,7 @@
 """Read the catalogues and the table of verdicts in the manual."""
 
+from bench.tools.docs.pages import DOCS
 from tests import ROOT
-from tests.tools.docs.pages import DOCS
 
 CATALOGUES = [DOCS / f"{name}.md" for name in ("adapters", "algorithms", "faults")]
 

@@ -9,8 +9,8 @@ from bench.engines.processes.collect.build_execution import read_observation
 from bench.runs.engine_registry import get_engine
 from bench.runs.options.settings import choose_settings
 from bench.runs.plan.trial_numbering import Schedule
+from bench.tools.studies.virtual_clock import BUSY_PROGRAM
 from bench.trial.measure_row import make_row
-from tests.tools.studies.virtual_clock import BUSY_PROGRAM
 
 STEP_NS = 50  # in place of the CPU time
 USUAL = {"nodes": 5, "faults": "none", "trials": 1, "latency": "20ms", "delta": "50ms", "clock": "virtual"}

@@ -52,6 +52,7 @@ FLOORS = (
     "cli",
     "__main__",
     "package",
+    "tools",
 )
 FLOOR = {part: floor for floor, parts in enumerate(FLOORS) for part in parts.split()}
 
@@ -74,6 +75,7 @@ def test_no_import_points_upwards() -> None:
     for module, path in modules.items():
         assert module.endswith("__init__") or not misplaced(module, path.read_text()), module
     assert misplaced("bench.runs.sweep", "from bench.report import document") == {"bench.report"}
+    assert misplaced("bench.cli", "from bench.tools.docs import pages") == {"bench.tools.docs"}
     assert misplaced("bench.trial.row", "from bench.engines import director") == {"bench.engines"}
 
 
@@ -155,7 +157,7 @@ def read_sources() -> dict[str, str]:
     found = {}
     for path in list_sources("bench", "algorithms"):
         words = path.relative_to(ROOT).with_suffix("").parts
-        if "docs" not in words and "package" not in words:
+        if {"docs", "package", "tools"}.isdisjoint(words):
             found[".".join(words).removesuffix(".__init__")] = path.read_text()
     return dict(sorted(found.items()))
 

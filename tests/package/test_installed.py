@@ -164,23 +164,30 @@ def packed_name(name):
     return name.removeprefix("bench/package/") if name.startswith("bench/package/") else f"election_bench/{name}"
 
 
+def list_shipped(source):
+    """Return the files of the packages that the wheel should have."""
+    left_out = (":!bench/package/build.py", ":!bench/tools")
+    return check("git", "ls-files", "bench", "algorithms", *left_out, cwd=source).splitlines()
+
+
 def missing_files(source, packed):
-    tracked = check("git", "ls-files", "bench", "algorithms", cwd=source).splitlines()
-    return {packed_name(name) for name in tracked if name != "bench/package/build.py"} - packed.keys()
+    return {packed_name(name) for name in list_shipped(source)} - packed.keys()
 
 
 def test_the_wheel_has_every_file_of_the_packages_and_no_other_top_level_name(source, wheel):
     packed = contents(wheel)
     assert missing_files(source, packed) == set()
     assert {name.partition("/")[0] for name in packed} == {"election_bench"}
+    assert [name for name in packed if name.startswith("election_bench/bench/tools/")] == []
     with ZipFile(wheel) as archive:
         (listed,) = [name for name in archive.namelist() if name.endswith("/top_level.txt")]
         assert archive.read(listed).split() == [b"election_bench"]
 
 
 def test_the_source_files_are_those_of_the_checkout(source, wheel):
-    names = set(check("git", "ls-files", "bench/*.py", "algorithms/*.py", cwd=source).splitlines())
-    expected = {packed_name(name): (source / name).read_bytes() for name in names - {"bench/package/build.py"}}
+    expected = {
+        packed_name(name): (source / name).read_bytes() for name in list_shipped(source) if name.endswith(".py")
+    }
     assert {name: data for name, data in contents(wheel).items() if name.endswith(".py")} == expected
 
 

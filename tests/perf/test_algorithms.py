@@ -1,6 +1,6 @@
 """How fast algorithms run: the codec beside pickle, the dispatch of a message, and an election of eight on each engine.
 
-Times of single calls, which pytest-benchmark is for; what is compared with a peer is in `tests.tools.studies.perf`.
+Times of single calls, which pytest-benchmark is for; what is compared with a peer is in `bench.tools.studies.perf`.
 """
 
 import pickle

@@ -1,8 +1,6 @@
-"""Programs for maintainers. They are no tests of the product; `tests/integration/tools` tests them.
+"""Programs that test the suite and its tests, or set them up. `tests/integration/tools` tests them, and `bench/tools`.
 
 What                 Run by               Purpose
-docs/                make accept          write the manual's tables and command output; also `make pictures`, `make pages`
-studies/             make study           repeat a published measurement; `studies/studies.mk` has all of them
 known_bugs.py        make study           count which checks find each known bug (NAME=known-bugs)
 mutants/             make mutants         plant bugs in the algorithms, to test the gate and `verify`
 mutation.py          make mutation        plant bugs in the suite, to test its tests

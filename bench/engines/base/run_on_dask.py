@@ -59,8 +59,8 @@ def hash_source() -> str:
     files: list[Path] = []
     for part in ("algorithms", "bench"):
         files += (root / part).rglob("*.py")
-    # A wheel arranges these differently from its checkout, and workers run neither
-    moved = {root / "bench" / "package", root / "bench" / "docs"}
+    # A wheel arranges these differently or leaves them out, and workers run none of them
+    moved = {root / "bench" / part for part in ("package", "docs", "tools")}
     kept = sorted(path for path in files if moved.isdisjoint(path.parents))
     return sha256(b"".join(path.read_bytes() for path in kept)).hexdigest()
 

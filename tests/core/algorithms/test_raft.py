@@ -16,13 +16,13 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.simulate.run_trial import Simulate
 from bench.runs.options.profiles import read_profile
 from bench.runs.options.settings import make_settings
+from bench.tools.studies.raft_paper import PUBLISHED, split_probability
 from bench.trial.execution_record import Execution
 from bench.trial.measure_row import make_row
 from bench.trial.row import Trial
 from tests.helpers.raft_steps import grants, hear, server, take
 from tests.helpers.timelines import simulate_timeline
 from tests.tools.mutants.catalogue import ON_VOTE, plant
-from tests.tools.studies.raft_paper import PUBLISHED, split_probability
 
 
 def votes_once_through_a_crash(node_class: type[Node]) -> bool:

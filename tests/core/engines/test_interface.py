@@ -81,5 +81,6 @@ def test_no_module_compares_the_name_of_an_engine():
     assert compared_names("if engine == 'simulate' or it.engine in ('processes', 'x'): pass") == [1, 1]
     for path in (ROOT / "bench").rglob("*.py"):
         # Parsing takes long, and few files name an engine
-        if "engines" not in path.parts and any(f'"{name}"' in path.read_text() for name in ENGINES):
+        is_exempt = path.relative_to(ROOT).parts[1] in ("engines", "tools")
+        if not is_exempt and any(f'"{name}"' in path.read_text() for name in ENGINES):
             assert not compared_names(path.read_text()), path

@@ -16,6 +16,8 @@ from bench.errors import __version__
 from bench.report.data.load import load_results
 from bench.report.text.summary_csv import tabulate_summary
 from bench.runs.options.profiles import PROFILE_KEYS
+from bench.tools.docs.formatting import LINK, heading_anchor
+from bench.tools.docs.pages import DOCS, PAGES, carry_out_page
 from bench.trial.events import EVENT_TEMPLATES, Event
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.faults.parser import parse_faults
@@ -25,8 +27,6 @@ from tests.conftest import Expect, list_examples
 from tests.helpers.fake_runs import make_trial, write_run
 from tests.helpers.figures import SPECS
 from tests.helpers.manual import CATALOGUES
-from tests.tools.docs.formatting import LINK, heading_anchor
-from tests.tools.docs.pages import DOCS, PAGES, carry_out_page
 
 
 @pytest.mark.parametrize("page", CATALOGUES, ids=lambda page: page.stem)
@@ -38,7 +38,7 @@ def test_no_command_of_a_page_is_left_out() -> None:
     known = {"python", "console", "sh", "yaml", "toml", "json", "text", "diff", "latex", "bibtex", ""}
     for page in PAGES:
         fences = re.findall(r"^```(\w*)\n", page.read_text(), re.MULTILINE)
-        assert {*fences} <= known, f"{page.name}: tests/tools/docs/pages.py does not know a language"
+        assert {*fences} <= known, f"{page.name}: bench/tools/docs/pages.py does not know a language"
 
 
 def test_what_a_page_links_exists() -> None:

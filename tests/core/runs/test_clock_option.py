@@ -6,8 +6,8 @@ from bench._support.host.platforms import IS_LINUX
 from bench.errors import BadInputError
 from bench.runs.options.settings import choose_settings
 from bench.runs.options.stored_settings import check_resumed
+from bench.tools.docs.pages import DOCS
 from tests.helpers.needs import need
-from tests.tools.docs.pages import DOCS
 
 SMALL = {"algorithms": "bully", "nodes": "3", "faults": "none"}
 ON_LINUX = pytest.mark.skipif(not IS_LINUX, reason="real hosts need Linux")

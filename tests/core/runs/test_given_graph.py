@@ -10,11 +10,11 @@ from bench.engines.base.node_state_history import replay_states
 from bench.runs.options.settings import choose_settings
 from bench.runs.plan.trial_numbering import Schedule
 from bench.runs.single_trial import rerun_trial, run_one
+from bench.tools.docs.pages import DOCS
 from bench.trial.network.latency import forget_measurements
 from tests.helpers.graph_runs import ONE_TRIAL
 from tests.helpers.graph_runs import line as line
 from tests.helpers.in_process import refusal
-from tests.tools.docs.pages import DOCS
 
 
 def plan(profile="pipes", **options):

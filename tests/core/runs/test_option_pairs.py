@@ -9,10 +9,10 @@ from bench.runs.options.settings import choose_settings, make_settings
 from bench.runs.options.stored_settings import check_resumed
 from bench.runs.parse_options import OPTIONS
 from bench.runs.single_trial import single_trial_settings
+from bench.tools.docs.pages import DOCS
 from bench.trial.faults.catalogue import FAULTS
 from tests.helpers.option_pairs import BASE, FAULT_FORMS, RECIPE_FAULT_FORMS, TARGETS, is_dropped, understand
 from tests.helpers.option_values import OPTION_VALUES, OTHER_VALUES
-from tests.tools.docs.pages import DOCS
 
 # The last two need real processes
 OTHER_OPTIONS = (*OTHER_VALUES, "project", "costs")

@@ -14,7 +14,7 @@ def list_bases() -> dict[str, set[str]]:
     bases = dict[str, set[str]]()
     for path in (ROOT / "bench").rglob("*.py"):
         text = path.read_text()
-        if "docs" in path.relative_to(ROOT).parts or "class " not in text:
+        if path.relative_to(ROOT).parts[1] in ("docs", "tools") or "class " not in text:
             continue
         for node in ast.walk(ast.parse(text)):
             if isinstance(node, ast.ClassDef):

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from bench.tools.docs.pages import Failed, carry_out_page
 from tests import ROOT
 from tests.helpers.commands import bench
-from tests.tools.docs.pages import Failed, carry_out_page
 
 
 def test_pandas_redraws_the_sweep_of_the_readme(tmp_path):

@@ -9,7 +9,7 @@ pytest.importorskip("mkdocs", reason="the extra `docs` is not installed: make pa
 
 from mkdocs.exceptions import Abort
 
-from tests.tools.docs.site import render, stage
+from bench.tools.docs.site import render, stage
 
 INDEX = "# Home\n\n## Start\n\n- [Ring](ring.md)\n"
 RING = """# Ring

@@ -3,10 +3,10 @@
 import re
 from collections import Counter
 
+from bench.tools.docs.system_pages import write
+from bench.tools.studies.systems import MIN_TRIALS, merge_rows
 from bench.trial.row import SystemTrial
 from tests.helpers.fake_system_runs import systems
-from tests.tools.docs.system_pages import write
-from tests.tools.studies.systems import MIN_TRIALS, merge_rows
 
 
 def test_each_piece_of_advice_has_trials() -> None:

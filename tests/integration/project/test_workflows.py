@@ -195,7 +195,7 @@ def test_every_study_names_a_program_or_a_profile_that_exists() -> None:
     studies = list_targets("study")
     commands = dry_run("study", f"NAME={' '.join(studies)}", "ARGS=--mine")
     assert commands.count("--mine") == len(studies)
-    for module in re.findall(r"-m (tests\S+)", commands):
+    for module in re.findall(r"-m ((?:bench|tests)\.\S+)", commands):
         assert find_spec(module), module
     for profile in re.findall(r"--profile (\S+)", commands):
         assert (ROOT / "bench" / "profiles" / f"{profile}.toml").exists()

@@ -44,10 +44,10 @@ from bench.report.text.markdown_summary import list_markdown_parts
 from bench.report.text.summary_csv import tabulate_summary
 from bench.report.text.terminal_summary import summary_table
 from bench.report.text.text_blocks import list_blocks
+from bench.tools.docs import system_cells as manual
 from tests.helpers.fake_runs import read_lines
 from tests.helpers.nightly import parametrize
 from tests.helpers.written_runs import run_of, system_trials, trials
-from tests.tools.docs import system_cells as manual
 from tests.tools.fuzz_claims.chosen import choose_classes, choose_history
 from tests.tools.fuzz_claims.made import Run, write
 

@@ -9,9 +9,9 @@ import pytest
 from bench.runs.options.stored_settings import check_resumed, settings_of
 from bench.runs.single_trial import rerun_trial
 from bench.runs.storage.reader import read_manifest
+from bench.tools.docs.pages import DOCS
 from tests.helpers.graph_runs import ONE_TRIAL
 from tests.helpers.graph_runs import line as line
-from tests.tools.docs.pages import DOCS
 
 
 def test_an_overlay_counts_a_message_once(tmp_path):

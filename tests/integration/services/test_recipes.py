@@ -8,9 +8,9 @@ from unittest.mock import Mock
 import pytest
 
 from bench.services.harness.options_and_rows import SystemWorker, make_system_scenario
+from bench.tools.studies.libraries import SENTINEL
 from tests import ROOT
 from tests.helpers.needs import need_networks, need_system
-from tests.tools.studies.libraries import SENTINEL
 
 
 @pytest.mark.parametrize(("duration", "waited"), [(137, 138), (3, 4), (None, 16)])

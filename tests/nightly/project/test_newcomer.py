@@ -19,8 +19,8 @@ from pathlib import Path
 
 import pytest
 
+from bench.tools.docs.pages import FILE, copy_linked_files, shorten
 from tests import BIN, ROOT
-from tests.tools.docs.pages import FILE, copy_linked_files, shorten
 
 WIDTH = 80
 BLOCK = re.compile(r"^```(python|toml|console|sh|yaml)\n(.*?)^```$", re.MULTILINE | re.DOTALL)

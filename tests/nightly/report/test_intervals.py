@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 
 from bench.errors import BadInputError
+from bench.tools.studies import coverage
 from bench.trial.row import Trial
 from tests.helpers.fake_runs import make_trial, read, write_run
-from tests.tools.studies import coverage
 
 
 def drifting_trials(seed: int, slowdown: float = 1.0) -> list[Trial]:

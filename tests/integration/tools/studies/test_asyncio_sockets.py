@@ -6,9 +6,9 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from bench.tools.studies import asyncio_sockets
+from bench.tools.studies.loopback import DELAY_S, Event, measure
 from tests.helpers.asyncio_programs import BALLOT, VOTE
-from tests.tools.studies import asyncio_sockets
-from tests.tools.studies.loopback import DELAY_S, Event, measure
 
 
 def test_failover_ends_with_the_first_successor_and_downtime_with_its_majority():

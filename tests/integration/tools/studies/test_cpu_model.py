@@ -1,6 +1,6 @@
 """The study of the CPU model's error."""
 
-from tests.tools.studies import cpu_model
+from bench.tools.studies import cpu_model
 
 
 def test_a_line_of_the_table_has_the_median_and_the_signed_worst_error() -> None:

@@ -1,8 +1,8 @@
 """The study of partial partitions is complete, and its page shows what today's models do."""
 
-from tests.tools.studies.cuts.cases import choose_cuts, list_cases, shape_of
-from tests.tools.studies.cuts.page import PAGE, compare, disagreement_table
-from tests.tools.studies.cuts.real import read_trials
+from bench.tools.studies.cuts.cases import choose_cuts, list_cases, shape_of
+from bench.tools.studies.cuts.page import PAGE, compare, disagreement_table
+from bench.tools.studies.cuts.real import read_trials
 
 
 def test_no_shape_is_chosen_twice() -> None:

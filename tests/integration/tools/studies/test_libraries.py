@@ -10,11 +10,8 @@ import msgspec
 import pytest
 
 from bench.services.workload.service_toml import load_service
-from bench.trial.faults.catalogue import FAULTS
-from bench.trial.faults.parser import parse_joined
-from bench.trial.row import SystemTrial
-from tests.tools.docs.library_page import find_outcomes, label_cell
-from tests.tools.studies.libraries import (
+from bench.tools.docs.library_page import find_outcomes, label_cell
+from bench.tools.studies.libraries import (
     LIBRARIES,
     RECIPES,
     SENTINEL,
@@ -33,6 +30,9 @@ from tests.tools.studies.libraries import (
     report_skipped,
     save_store,
 )
+from bench.trial.faults.catalogue import FAULTS
+from bench.trial.faults.parser import parse_joined
+from bench.trial.row import SystemTrial
 
 REQUIRED = {"name", "language", "install", "follows"}
 ALLOWED = REQUIRED | {"warns", "cause", "careful", "omits"}
@@ -136,7 +136,7 @@ def test_only_trials_whose_fault_took_effect_decide_the_verdict(
 
 
 def test_a_complete_study_skips_nothing(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
-    monkeypatch.setattr("tests.tools.studies.libraries.skip_reason", lambda _: "redis-sentinel is not installed")
+    monkeypatch.setattr("bench.tools.studies.libraries.skip_reason", lambda _: "redis-sentinel is not installed")
     cells = [Cell(SENTINEL, "leader-crash")]
     report_skipped(cells, complete=False)
     assert "redis-sentinel" in capsys.readouterr().out

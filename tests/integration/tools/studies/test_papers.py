@@ -4,8 +4,8 @@ from statistics import mean
 
 import pytest
 
-from tests.tools.studies import papers
-from tests.tools.studies.papers import PAXOS, RAFT, VR, ZAB, Case, Progress
+from bench.tools.studies import papers
+from bench.tools.studies.papers import PAXOS, RAFT, VR, ZAB, Case, Progress
 
 CASES = [*papers.OMNI_PAXOS, *papers.CONTROLS, *papers.HOWARD_ABRAHAM]
 # The page explains these

@@ -5,8 +5,8 @@ from pathlib import Path
 
 from bench import api
 from bench.runs.options.profiles import PROFILES
+from bench.tools.studies.raft_paper import PUBLISHED, draw_curves, write_tables
 from tests.helpers.commands import run_command
-from tests.tools.studies.raft_paper import PUBLISHED, draw_curves, write_tables
 
 
 def test_a_short_run_of_the_profile_fills_both_tables(tmp_path: Path) -> None:
@@ -22,7 +22,7 @@ def test_a_short_run_of_the_profile_fills_both_tables(tmp_path: Path) -> None:
 
 
 def test_a_folder_that_is_not_a_run_is_refused_in_a_line(tmp_path: Path) -> None:
-    done = run_command("python", "-m", "tests.tools.studies.raft_paper", "nowhere", cwd=tmp_path)
+    done = run_command("python", "-m", "bench.tools.studies.raft_paper", "nowhere", cwd=tmp_path)
     assert (done.returncode, done.stdout) == (2, "")
     assert done.stderr.count("\n") == 1
     assert "'nowhere' is not a run" in done.stderr

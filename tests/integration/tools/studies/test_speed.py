@@ -18,9 +18,9 @@ from bench.commands.calibrate.reference_programs import ReferenceUnavailableErro
 from bench.engines.processes.ipc import shared_memory as shm
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.measure_hop_bound import BURST, observe
+from bench.tools.studies import perf, simulators
+from bench.tools.studies.perf import ROWS
 from bench.trial.scenario import Scenario
-from tests.tools.studies import perf, simulators
-from tests.tools.studies.perf import ROWS
 
 
 def test_pipes_in_c_run(tmp_path: Path) -> None:
@@ -104,13 +104,13 @@ def test_a_goal_that_is_lost_fails_and_one_that_cannot_be_measured_does_not(
     assert perf.main(["held", "old"]) == 0
     assert "skipped: Spin is not installed" in capsys.readouterr().err
     assert perf.main(["held", "lost"]) == 1
-    assert capsys.readouterr().err.endswith("tests.tools.studies.perf: no longer as fast as it was: lost\n")
+    assert capsys.readouterr().err.endswith("bench.tools.studies.perf: no longer as fast as it was: lost\n")
 
 
 def test_an_unknown_name_is_refused_in_a_line() -> None:
-    told = subprocess.run([sys.executable, "-m", "tests.tools.studies.perf", "hops"], capture_output=True, text=True)
+    told = subprocess.run([sys.executable, "-m", "bench.tools.studies.perf", "hops"], capture_output=True, text=True)
     assert told.returncode == 2
-    assert told.stderr.startswith("tests.tools.studies.perf: no measurement 'hops'; choose from hop, cold hop, naive,")
+    assert told.stderr.startswith("bench.tools.studies.perf: no measurement 'hops'; choose from hop, cold hop, naive,")
     assert told.stderr.count("\n") == 1
 
 

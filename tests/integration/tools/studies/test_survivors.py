@@ -8,9 +8,9 @@ import pytest
 
 from algorithms.model import Message, Replica
 from algorithms.reelection import Newer, Reelection
+from bench.tools.studies.survivors import TRIALS, survive
 from tests import ROOT
 from tests.helpers.nightly import parametrize
-from tests.tools.studies.survivors import TRIALS, survive
 
 
 @parametrize(
@@ -51,8 +51,8 @@ def test_a_storm_reveals_a_server_that_forgets_its_vote(monkeypatch: pytest.Monk
 
 @pytest.mark.nightly
 def test_the_study_runs_on_all_cores_as_a_program() -> None:
-    code = "import runpy, tests.tools.studies.survivors as it; it.TRIALS['bully'] = 20; "
-    code += "runpy.run_module('tests.tools.studies.survivors', run_name='__main__')"
+    code = "import runpy, bench.tools.studies.survivors as it; it.TRIALS['bully'] = 20; "
+    code += "runpy.run_module('bench.tools.studies.survivors', run_name='__main__')"
     told = subprocess.run(
         [sys.executable, "-W", "ignore", "-c", code, "bully"], capture_output=True, text=True, cwd=ROOT
     )

@@ -16,7 +16,7 @@ from bench.trial.scenario import Scenario
 from tests import BIN, ROOT
 from tests.helpers.needs import need
 
-BUILD = ROOT / "tests" / "tools" / "studies" / "raft_libraries" / "build.sh"
+BUILD = ROOT / "bench" / "tools" / "studies" / "raft_libraries" / "build.sh"
 UNAVAILABLE = 3  # its exit code without the packages or the compiler
 PLANS = (
     "none",

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.tools.studies import rankings
+from bench.tools.studies import rankings
 
 
 @pytest.mark.parametrize(("detector", "holds"), [("heartbeat:probe=all", True), ("heartbeat", False)])

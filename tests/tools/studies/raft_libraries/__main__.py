@@ -1,7 +1,0 @@
-"""Run the study of the Raft libraries."""
-
-import sys
-
-from tests.tools.studies.raft_libraries import main
-
-main(*sys.argv[1:])
