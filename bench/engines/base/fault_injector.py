@@ -45,7 +45,6 @@ from bench.trial.faults.plan import (
     Trust,
     end_of,
 )
-from bench.trial.faults.spec import read_fault
 from bench.trial.faults.whom import ALL
 from bench.trial.network.link_sets import Links
 from bench.trial.scenario import Scenario, choose_initiators
@@ -464,8 +463,9 @@ class FaultInjector:
             return
         self.network += (faulty,)
         self.record(injection, action.word, faulty.position, links=faulty.links)
-        is_timed_rate = isinstance(action, Degrade) or not action.keeps_inner_links
-        if is_timed_rate and read_fault(injection.fault).duration is None:
+        # Without an end to wait for, the trial would stop before any node has noticed the fault
+        ends = (it for it in self.plan.injections if isinstance(it.action, Heal | Restore))
+        if not any(end.part == injection.part for end in ends):
             self.prolong(self.grace)
 
     def end_link_fault(self, injection: Injection) -> None:

@@ -51,9 +51,9 @@ def take_report(browser: Any) -> None:
 
 
 def draw(page: Path, figure: str) -> bytes:
-    """Return a figure of the only `run` command whose output a page does not show."""
+    """Return a figure of the last `run` command whose output a page does not show."""
     text = page.read_text().replace("\\\n", "")
-    (command,) = re.findall(r"^election-bench (run .*)", text, re.MULTILINE)
+    *_, command = re.findall(r"^election-bench (run .*)", text, re.MULTILINE)
     with TemporaryDirectory() as folder:
         subprocess.run([sys.executable, "-m", "bench", *command.split()], cwd=folder, check=True)
         return next(Path(folder).rglob(figure)).read_bytes()

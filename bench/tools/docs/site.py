@@ -28,7 +28,6 @@ from tests.helpers.commands import bench
 DOCS = Path("bench/docs")
 SERVE = ".venv/bin/python -m http.server --bind 127.0.0.1 --directory build/pages"
 REPORTS = ("reference", "systems")  # stored runs that are published whole
-MERGED_PAGES = {"paper.html": "axes.html"}
 # Where directories of the clone lie in the site; the first match counts
 PLACES = {
     DOCS / "players": Path("lecture"),
@@ -42,11 +41,6 @@ SOURCE_PAGE = """<!doctype html>
 <html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <meta name="color-scheme" content="light dark"><title>{name}</title>
 <h1>{name}</h1><pre>{text}</pre></html>
-"""
-REDIRECT_PAGE = """<!doctype html>
-<html lang="en"><meta charset="utf-8"><title>Moved</title><link rel="canonical" href="{address}">
-<script>location.replace("{address}" + location.hash)</script>
-<a href="{address}">This page has moved.</a></html>
 """
 STYLE = """
 .wy-nav-content { max-width: 64rem; }
@@ -113,16 +107,6 @@ def stage(root: Path, staged: Path) -> None:
         text, linked = stage_page(root, file) if file.suffix == ".md" else format_source(root, file)
         copy.write_text(text)
         waiting += linked
-    stage_redirects(staged)
-
-
-def stage_redirects(staged: Path) -> None:
-    """Keep the addresses that the studies had up to 0.5.0, one directory higher, and those of merged pages."""
-    for name, address in MERGED_PAGES.items():
-        (staged / name).write_text(REDIRECT_PAGE.format(address=address))
-    for page in list(staged.rglob("studies/*.md")):
-        name = page.with_suffix(".html").name
-        (page.parents[1] / name).write_text(REDIRECT_PAGE.format(address=f"studies/{name}"))
 
 
 def navigation(index: str) -> list[object]:

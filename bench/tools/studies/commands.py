@@ -32,7 +32,7 @@ with cached bytecode, until it exits, and is the median of {repeats} repetitions
 A row "until" stops the clock at a line of the output.
 The large input has ten times the trials, nodes or other work of the small one.
 
-The sweep is that of the README: `lcr.py`, Bully and Ring among 3 to 32 simulated nodes.
+The sweep has `lcr.py`, Bully and Ring among 3 to 32 simulated nodes.
 The asyncio code is `ballot.py` among five nodes, which `run` measures beside Raft.
 Before each "edited" run, a comment is added to `lcr.py`.
 Most of `tune` is its observation without faults, which does not grow with the crashes.

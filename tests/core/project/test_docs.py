@@ -90,7 +90,7 @@ def test_no_example_names_the_default_profile() -> None:
 
 
 def test_every_key_of_a_profile_is_documented() -> None:
-    text = (DOCS / "formats.md").read_text()
+    text = (DOCS / "profiles.md").read_text()
     assert [key for key in PROFILE_KEYS if f"| `{key} = " not in text] == []
 
 
@@ -115,7 +115,7 @@ def test_every_column_is_documented_once(tmp_path: Path) -> None:
 
 
 def test_every_figure_is_documented() -> None:
-    text = (DOCS / "report.md").read_text().partition("## The figures")[2]
+    text = (DOCS / "formats.md").read_text().partition("### Figures")[2]
     assert [stem for stem in SPECS if f"`{stem}`" not in text] == []
 
 

@@ -18,7 +18,7 @@ from tests.helpers.stored_runs import copy_as_unedited, cut_off
 
 pytestmark = pytest.mark.usefixtures("no_events")
 CRASH = {"engine": "simulate", "algorithms": "bully,raft", "nodes": "5", "faults": "leader-crash", "trials": "10"}
-# The example of `formats.md`, as 0.11.0 ran it with these flags
+# The example of `profiles.md`, as 0.11.0 ran it with these flags
 RELEASE = ROOT / "tests" / "stored_runs" / "profile-0.11.0"
 FLAGS = ("-e", "simulate", "-t", "2", "--no-report", "-o")
 
@@ -111,7 +111,7 @@ def test_auto_is_no_detector_of_a_list():
 
 
 def read_example():
-    return re.search(r"# mine.toml\n(.*?)```", (ROOT / "bench/docs/formats.md").read_text("utf-8"), re.S)[1]
+    return re.search(r"# mine.toml\n(.*?)```", (ROOT / "bench/docs/profiles.md").read_text("utf-8"), re.S)[1]
 
 
 def list_results(run):

@@ -13,7 +13,7 @@ from tests.helpers.commands import bench
 
 
 def test_pandas_redraws_the_sweep_of_the_readme(tmp_path):
-    text = (ROOT / "README.md").read_text()
+    text = (ROOT / "README.md").read_text().partition("## Run your own sweep")[2]
     (command,) = re.findall(r"^election-bench (run .*)", text, re.MULTILINE)
     (program,) = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
     bench(*re.sub(r"-t \d+", "-t 1 -e simulate", command).split(), cwd=tmp_path)

@@ -45,13 +45,6 @@ def test_the_site_has_the_pages_their_links_and_a_search_index(tmp_path: Path) -
     assert "ring.html#changroberts" in [entry["location"] for entry in entries if "split brain" in entry["text"]]
 
 
-def test_the_old_address_of_a_study_leads_to_it(tmp_path: Path) -> None:
-    pages = {"index": f"{INDEX}- [Locks](studies/locks.md)\n", "studies/locks": "# Locks"}
-    site = build_site(tmp_path, **pages)
-    assert 'href="studies/locks.html"' in (site / "locks.html").read_text()
-    assert '<h1 id="locks">' in (site / "studies/locks.html").read_text()
-
-
 @pytest.mark.parametrize(
     ("pages", "named"),
     [

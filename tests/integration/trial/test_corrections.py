@@ -24,6 +24,7 @@ EXAMPLES = [
     *trials(algorithm="sublinear", fault="pause:leader,for=1s"),
     *trials(fault="loss:0.3+crash:f1,at=20s"),
     *trials(fault="none:for=1s", detector="heartbeat:period=50ms,timeout=250ms"),
+    *trials(fault="strike:cut,at=1s"),
 ]
 PLANTED = Correction("pauses are planted", lambda it: it.spec.pauses)
 

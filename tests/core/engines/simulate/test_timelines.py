@@ -38,6 +38,12 @@ def test_links_flap_on_after_the_first_leader_has_crashed():
     assert played.row.downtime_s >= 1.5
 
 
+@pytest.mark.parametrize("fault", ["strike:cut,at=1s", "strike:halves,at=1s"])
+def test_a_cut_without_an_end_lasts_until_the_nodes_have_reacted(fault):
+    row = simulate_timeline(fault, "bully", detector="heartbeat:probe=all").row
+    assert (row.verdict, row.leaders) == ("split", 2)
+
+
 def test_a_node_that_never_resumes_is_down():
     played = simulate_timeline("strike:pause,at=1s")
     assert (played.row.verdict, played.row.is_broken) == ("elected", False)
