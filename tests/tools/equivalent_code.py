@@ -57,7 +57,9 @@ def write_baseline_profile(baseline: Path, profile: Path) -> Path:
         faults[format_toml(options)].append(case.fault)
     grids = [options + format_toml({"faults": ",".join(own)}) for options, own in faults.items()]
     # The further grids inherit from the first
-    first = format_toml(SHARED_OPTIONS | {"algorithms": ["bully"], "nodes": [1], "faults": "none"})
+    first = format_toml(
+        SHARED_OPTIONS | {"algorithms": ["bully"], "nodes": [1], "faults": "none", "detector": "perfect"}
+    )
     profile.write_text("[[also]]\n".join([first, *grids]), encoding="utf-8")
     return profile
 
