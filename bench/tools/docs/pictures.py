@@ -41,13 +41,14 @@ def save(screenshot: bytes, name: str) -> None:
 
 
 def take_report(browser: Any) -> None:
-    """Show the report of the reference run as today's code writes it, down to the failure patterns."""
+    """Show the report of the reference run down to the failure patterns, and its top for the README."""
     with TemporaryDirectory() as folder:
         run = shutil.copytree(ROOT / "results" / "reference", Path(folder, "results", "reference"))
         page = open_page(browser, build_report(run).as_uri(), 900)
-    card = page.locator("#failure_patterns").bounding_box()
-    clip = {"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"] + 15}
-    save(page.screenshot(clip=clip, full_page=True), "report.png")
+    for name, last_figure in {"report.png": "#failure_patterns", "report-top.png": "#messages_by_n"}.items():
+        card = page.locator(last_figure).bounding_box()
+        clip = {"x": 0, "y": 0, "width": WIDTH, "height": card["y"] + card["height"] + 15}
+        save(page.screenshot(clip=clip, full_page=True), name)
 
 
 def draw(page: Path, figure: str) -> bytes:
