@@ -374,7 +374,7 @@ RUN_OPTIONS = {
     ),
     "no_report": RunOption(
         Role.CONTROL,
-        Flag("--no-report", "Write neither figures nor a report.", "switch"),
+        Flag("--no-report", "Write no summary, figures or report.", "switch"),
         in_trace=False,
     ),
     "against": RunOption(

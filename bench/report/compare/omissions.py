@@ -50,12 +50,13 @@ def describe_changed_rules(
     """Describe the cells that the suite has changed. They cannot clear an algorithm's new code."""
     if not affected:
         return
-    what = f"the suite itself has changed {pluralize(len(affected), 'cell')} between these runs"
+    what = f"the suite itself may have changed {pluralize(len(affected), 'cell')} between the runs"
     gated = [it for it in changes if it.what not in TIME_COLUMNS]
     worse = {it.cell for it in gated if it.verdict in (Difference.WORSE, Difference.UNCLEAR)}
     if names := ", ".join(sorted(edited & {cell.algorithm for cell in affected})):
         is_gap = any(cell.algorithm in edited for cell in worse & affected)
-        yield Omission(f"{what}, and {names} has changed too; record the older run again", is_gap)
+        advice = "check out its older code, and repeat the older run with `replay`"
+        yield Omission(f"{what}, and {names} has changed too; {advice}", is_gap)
     else:
         yield Omission(f"{what}, so a difference there is no regression", is_gap=False)
 

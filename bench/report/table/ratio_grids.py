@@ -30,7 +30,9 @@ RATIO_NOTE = (
 )
 UNCLEAR_NOTE = f"Not significant: the difference may be smaller or larger than {MARGIN:.0%}."
 ALL_MESSAGES_NOTE = "All messages: those of the election, and all others during the downtime."
-FAILURES_NOTE = "A ratio leaves out failed trials, and whoever fails more often is never better."
+FAILURES_NOTE = (
+    "Ratios leave out failed trials. More of them, or more split brain, is never better."
+)
 
 
 def list_ratio_grids(book: Results) -> list[Grid]:

@@ -25,6 +25,7 @@ from bench.report.data.statistic import MEAN, Sample
 from bench.report.table.captions import SYMPTOMS
 from bench.report.table.cells import Cell, list_cells
 from bench.report.table.entries import IDLE_HEAD, NO_VALUE
+from bench.report.table.outcomes import Symptom
 from bench.report.table.pattern_cells import is_fault
 from bench.report.table.sections import UNRANKED, Column, Section, list_sections, order_algorithms
 from bench.runs.options.reference import check_reference, select_reference
@@ -103,7 +104,7 @@ class RatioRow(NamedTuple):
 
     @property
     def is_wrong(self) -> bool:
-        """Return whether its failures are more than a stale leader or the wait for a majority."""
+        """Return whether a trial failed or had split brain, other than by waiting for a majority."""
         return any(ending.is_wrong for ending in self.section.endings.values())
 
 
@@ -300,11 +301,11 @@ def _compare(own: Side, other: Side, lead: float) -> Cost:
 
 
 def _list_failures(results: Results, section: Section, name: str) -> Iterator[str]:
-    """Yield how many trials of an algorithm a ratio leaves out, or counts despite two leaders."""
+    """Yield how many trials of an algorithm a ratio leaves out, or counts despite a symptom."""
     ending = section.endings[name]
     label = results.variant(name).label
     if failed := ending.trials - ending.elected:
         yield f"{label}: {ending.format_share(failed)} failed"
-    for symptom in SYMPTOMS:
+    for symptom in (*SYMPTOMS, Symptom.SPURIOUS_ELECTION):
         if count := ending.count_trials(symptom):
             yield f"{label}: {symptom.value} in {ending.format_share(count)}"

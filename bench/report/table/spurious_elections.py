@@ -85,11 +85,18 @@ def _describe(book: Results, unstable: Unstable) -> str:
     labels = {name: book.variant(name).label for name in unstable.cases}
     owners = {name: f" ({label})" if len(labels) > 1 else "" for name, label in labels.items()}
     endings = unstable.section.endings
-    count = sum(len(it.numbers) for it in unstable.cases.values())
-    total = pluralize(sum(endings[name].trials for name in labels), "trial")
+
+    def count(*names: str) -> str:
+        affected = sum(len(unstable.cases[name].numbers) for name in names)
+        return f"{affected:,} of {pluralize(sum(endings[it].trials for it in names), 'trial')}"
+
+    # One count for all would let the worst algorithm look like the others
+    worst = max(labels, key=lambda it: len(unstable.cases[it].numbers) / endings[it].trials)
+    text = f"{labels[worst]} had spurious elections in {count(worst)}"
+    if others := [name for name in labels if name != worst]:
+        text += f", and {name_some([labels[it] for it in others])} in {count(*others)}"
     most, name = unstable.most
-    text = f"{name_some([*labels.values()])} had spurious elections in {count:,} of {total}. "
-    text += f"The most in one trial was {int(most):,}{owners[name]}"
+    text += f". The most in one trial was {int(most):,}{owners[name]}"
     downtime, name = unstable.longest
     if not name:
         return text

@@ -159,7 +159,16 @@ def test_lossy_links_hide_no_spurious_election_without_them(tmp_path):
     groups = trials(["bully", "raft"], spurious_elections=[9, 3], **lossy), trials("raft", spurious_elections=1, **IDLE)
     plain, other, _ = say(tmp_path, *groups)["Stability"].splitlines()
     assert plain.startswith("Idle cluster for 2 s, 8 nodes: Raft had")
-    assert "in 2 of 2 trials. The most in one trial was 9 (Bully)" in other
+    assert "The most in one trial was 9 (Bully)" in other
+
+
+def test_the_least_stable_algorithm_has_its_own_count(tmp_path):
+    rare, frequent = (
+        trials("bully", spurious_elections=[1, 0, 0], **IDLE),
+        trials("raft", spurious_elections=[1] * 3, **IDLE),
+    )
+    line = say(tmp_path, rare, frequent)["Stability"]
+    assert "Raft had spurious elections in 3 of 3 trials, and Bully in 1 of 3 trials." in line
 
 
 def test_to_replace_a_paused_leader_is_no_instability(tmp_path):

@@ -72,6 +72,11 @@ def test_split_brain_is_a_failure_whose_trial_counts(tmp_path):
     assert row == ["0.50 but fails more", "1.00 within 10%", "Mine: split brain in 1 of 10"]
 
 
+def test_spurious_elections_are_counted_beside_a_ratio(tmp_path):
+    *_, said = read_crash(tmp_path, crashes(MINE, 0.1, spurious_elections=[2, 1] + [0] * 8), crashes("raft"))
+    assert said == "Mine: spurious election in 2 of 10"
+
+
 def test_a_mean_of_zero_has_no_ratio(tmp_path):
     row = read_crash(tmp_path, crashes(MINE, 0.0, all_messages=None, messages=0), crashes("raft"))
     assert row == ["0 ms vs 200 ms", "0 vs 20"]
