@@ -86,6 +86,9 @@ def trace_to_root(
         requests = before.get(cause, Mean()).mean
         if not requests:
             return rise(cause) > 0
+        # If two types answer each other, the answer that the baseline lacks is the edit
+        if replies not in before and rise(f"{cause} after {kind}") > 0:
+            return False
         # Not every request gets a reply, but each of the added ones may
         if cause in risen and rise(cause) >= rise(replies) - ROUNDING:
             return True

@@ -9,7 +9,7 @@ from bench.report.data.results import Results
 from bench.report.table.cells import PERFECT_DETECTOR, Cell, Detection
 from bench.report.table.sections import Column
 from bench.trial.failure_detector import choose_times
-from bench.trial.format_names_and_units import format_range, join_names, name_some
+from bench.trial.format_names_and_units import format_range, format_setting, join_names, name_some
 from bench.trial.labels import unique_labels
 
 PERIOD_PARAMETERS = ("heartbeat", "period")  # what the built-in algorithms call it
@@ -89,8 +89,9 @@ def _describe_detection(column: Column) -> str:
     verb = "detects" if len(odd) == 1 else "detect"
     detector = column[usual[0]].detection.words
     if detector == PERFECT_DETECTOR:
-        detector = "told at once, without a timeout"
-    return f"{name_some(odd)} {verb} faults differently from {name_some(usual)} ({detector})"
+        detector = "the perfect detector, without a timeout"
+    theirs = f"which {'uses' if len(usual) == 1 else 'use'} {detector}"
+    return f"{name_some(odd)} {verb} faults differently from {name_some(usual)} ({theirs})"
 
 
 def _advise(column: Column, results: Results) -> str:
@@ -108,7 +109,9 @@ def _advise(column: Column, results: Results) -> str:
     if flags:
         steps.append(f"use {' '.join(dict.fromkeys(flags))}")
     if own := name_some([name for name, cell in column.items() if _needs_editing(cell)]):
-        steps.append(f"give {own} a heartbeat every δ and a timeout of 5δ")
+        usual = choose_times(0, 0, detections[0].delta_s)
+        period, timeout = map(format_setting, (usual.period, usual.timeout))
+        steps.append(f"give {own} a heartbeat every {period} ms and a timeout of {timeout} ms")
     return ", and ".join(steps) or "give them the same --delta"
 
 

@@ -104,7 +104,7 @@ class RatioRow(NamedTuple):
 
     @property
     def is_wrong(self) -> bool:
-        """Return whether a trial failed or had split brain, other than by waiting for a majority."""
+        """Return whether a trial had split brain, or failed although it had a majority."""
         return any(ending.is_wrong for ending in self.section.endings.values())
 
 

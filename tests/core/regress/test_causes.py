@@ -152,6 +152,14 @@ def test_replies_are_not_blamed_for_more_requests(now, root):
     assert trace_to_root("Ack", add_totals(before), add_totals(before | now)) == root
 
 
+@pytest.mark.parametrize("largest", ["Ask", "Reply"])
+def test_a_request_that_is_now_also_sent_after_its_reply_is_blamed(largest):
+    before = {"Ask": 1, "Ask after a time-out": 1, "Reply": 1, "Reply after Ask": 1}
+    now = before | {"Ask": 2, "Ask after Reply": 1, "Reply": 2, "Reply after Ask": 2}
+    means = ({count: Mean(mean) for count, mean in counts.items()} for counts in (before, now))
+    assert trace_to_root(largest, *means, risen={"Ask", "Reply"}) == ("Ask", "Reply")
+
+
 def test_a_larger_payload_has_a_message_type(make_gate):
     regress = make_gate("under none n=4")
     regress(update=True)
