@@ -121,7 +121,7 @@ def list_ratio_notes(pairs: Sequence[Pair]) -> Iterator[str]:
     if Standing.NOT_SIGNIFICANT in verdicts:
         yield UNCLEAR_NOTE
     if TOO_FEW in verdicts:
-        yield f"An interval and a verdict need {MIN_INTERVAL_TRIALS} trials of each algorithm."
+        yield f"A verdict needs {MIN_INTERVAL_TRIALS} trials of each algorithm with a cost above 0."
     if any(row.failures for row in rows):
         yield FAILURES_NOTE
     if any(cost.own.cell.measure is COMPARED_MESSAGES for cost in costs):

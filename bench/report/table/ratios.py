@@ -21,7 +21,7 @@ from bench.report.data.measures import (
 )
 from bench.report.data.ratio import Ratio, Standing, estimate_ratio
 from bench.report.data.results import Results, once
-from bench.report.data.statistic import MEAN, Sample
+from bench.report.data.statistic import MEAN, MIN_INTERVAL_TRIALS, Sample
 from bench.report.table.captions import SYMPTOMS
 from bench.report.table.cells import Cell, list_cells
 from bench.report.table.entries import IDLE_HEAD, NO_VALUE
@@ -51,6 +51,10 @@ class Side(NamedTuple):
         if self.sample:
             return float(self.sample.values.mean())
         return math.inf if self.cell.most == math.inf else math.nan
+
+    @property
+    def nonzero_trials(self) -> int:
+        return int((self.sample.values > 0).sum()) if self.sample else 0
 
     @property
     def text(self) -> str:
@@ -284,6 +288,9 @@ def _make_side(cell: Cell) -> Side:
 def _compare(own: Side, other: Side, lead: float) -> Cost:
     """Judge one cost. `lead` is positive if the algorithm succeeds more often than the other."""
     ratio = estimate_ratio(other.sample, own.sample) if own.sample and other.sample else Ratio()
+    # If one trial has all of both downtimes, the pairs agree, and the interval is falsely narrow
+    if min(own.nonzero_trials, other.nonzero_trials) < MIN_INTERVAL_TRIALS:
+        ratio = Ratio(ratio.value)
     ratio = _round(ratio, MAX_DECIMALS)
     caveats = [it.cell.caveat for it in (own, other) if it.cell.caveat in UNRANKED]
     verdict: str = ratio.standing

@@ -77,6 +77,13 @@ def test_spurious_elections_are_counted_beside_a_ratio(tmp_path):
     assert said == "Mine: spurious election in 2 of 10"
 
 
+@pytest.mark.parametrize(("outages", "text"), [(1, "0.50 too few trials"), (5, "0.50 better")])
+def test_trials_without_an_outage_do_not_make_a_verdict(tmp_path, outages, text):
+    mine, raft = ([downtime] * outages + [0.0] * (10 - outages) for downtime in (0.25, 0.5))
+    time, _ = read_crash(tmp_path, crashes(MINE, mine), crashes("raft", raft))
+    assert time == text
+
+
 def test_a_mean_of_zero_has_no_ratio(tmp_path):
     row = read_crash(tmp_path, crashes(MINE, 0.0, all_messages=None, messages=0), crashes("raft"))
     assert row == ["0 ms vs 200 ms", "0 vs 20"]
