@@ -20,12 +20,14 @@ registered. Users run their own adapter by its file name, and any program throug
 import json
 import math
 import re
+import secrets
 import socket
 import subprocess
 import sys
 import time
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, closing, nullcontext
+from functools import cached_property
 from pathlib import Path
 from threading import Event
 from typing import Any, ClassVar, NamedTuple
@@ -38,13 +40,14 @@ from algorithms.parameter import collect_parameters, seconds
 # Distributions whose name differs from that of their package
 DISTRIBUTIONS = {"nats": "nats-py", "patroni": "patroni[etcd3]", "psycopg": "psycopg[binary]"}
 LIBRARIES = {"redis": "redis-py"}  # display names of libraries that are named like a server
+PASSWORD_FILE = "password"  # in a server's directory; other users could read a command line
 
 
 class Server(msgspec.Struct, eq=False):
     """One server, as its adapter sees it."""
 
     index: int  # from 0
-    folder: Path  # for its data; empty at first, and kept across restarts
+    folder: Path  # for its data; private, empty at first, and kept across restarts
     # the address that peers and clients use; partitions affect only this address
     host: str
     admin: str  # the address that the engine queries, reachable during a partition
@@ -140,6 +143,8 @@ class System(Adapter):
     url: str = "{}"
     # the environment variables with which its clients log in; never store them
     credentials: Mapping[str, str] = {}
+    # whether its servers are in a private network, which other users cannot reach
+    is_private: bool = False
     # the module that `forget` needs to wipe a server; it need not be installed
     client: ClassVar[str] = ""
     # whether it elects its own leader; a single server only acts as a backend
@@ -168,6 +173,14 @@ class System(Adapter):
     rest: float = 0.0
     # how long a leader without a quorum may keep leading, if that is longer
     belief: ClassVar[float] = 0.0
+
+    @cached_property
+    def password(self) -> str:
+        """Return the random password of its servers, or an empty string in a private network.
+
+        A server through which a client can run code must require it.
+        """
+        return "" if self.is_private else secrets.token_hex(16)
 
     def prepare(self, server: Server) -> None:
         """Write a server's configuration into its directory, once."""

@@ -23,7 +23,7 @@ if config:
     with open(config[0]) as file:
         host, port = file.read().split()[1].split(":")
 door = socket.create_server(("0.0.0.0", 8080))
-client = redis.Redis(host, int(port), socket_timeout=0.5)
+client = redis.Redis(host, int(port), password=os.environ["REDIS_PASSWORD"], socket_timeout=0.5)
 lock = client.lock("leader", timeout=TTL)
 leads = False
 while True:

@@ -14,7 +14,7 @@ signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
 client = redis.Redis.from_url(os.environ["REDIS_URL"], socket_timeout=30)
 if habit == "discovers":  # asks for the real address, and leaves the first connection idle
     directory = client
-    client = redis.Redis("127.0.0.1", int(directory.config_get("port")["port"]))
+    client = redis.Redis("127.0.0.1", int(directory.config_get("port")["port"]), password=os.getenv("REDIS_PASSWORD"))
 lock = client.lock("leader", timeout=15 if habit == "long-lease" else 1, sleep=0.05)
 
 

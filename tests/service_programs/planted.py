@@ -16,7 +16,7 @@ class Planted(Recipe):
         """Take a lock that expires after so many seconds; the client, with a new fencing token."""
         from redis import Redis as Client
 
-        client = Client(self.host, self.port)
+        client = Client(self.host, self.port, password=os.environ["REDIS_PASSWORD"])
         while not client.set(self.key, self.me, nx=True, px=round(1000 * seconds)):
             time.sleep(0.005)
         return client, int(client.incr("token"))

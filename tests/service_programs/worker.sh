@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A worker in Bash, with a lock in Redis and a clock of its own. It sends a datagram with its token for each act.
-server=${REDIS_URL#redis://} server=${server%/0}
+server=${REDIS_URL#*@} server=${server%/0}
 ask() { timeout 0.5 redis-cli -h "${server%:*}" -p "${server#*:}" "$@"; }
 mine="if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('PEXPIRE', KEYS[1], 2000) end return 0"
 until=0

@@ -6,6 +6,7 @@ for whatever reason, it kills every process that it started and deletes its dire
 """
 
 import os
+import re
 import signal
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -29,7 +30,7 @@ from bench.services.harness.cluster_control import (
 )
 from bench.services.harness.interactive_worker import InteractiveDriver
 from bench.services.harness.resolve_adapter import load_adapter
-from bench.services.infra.netns import VirtualNetwork
+from bench.services.infra.netns import VirtualNetwork, enter_private_network
 from bench.services.infra.process_groups import (
     SHUTDOWN_GRACE,
     ProcessGroup,
@@ -55,6 +56,7 @@ from bench.trial.row import CLOCK_SET
 from bench.trial.scenario import Scenario
 
 IDLE_SAMPLE_TIME = 3.0  # seconds without clients in which the backend's idle cost is measured
+NO_CONNECTION = re.compile("refused|unreach|resol|EAI_AGAIN", re.IGNORECASE)
 
 
 class TrialRequest(msgspec.Struct, frozen=True, kw_only=True):
@@ -112,7 +114,10 @@ def make_detectorless(name: str, n: int, horizon: float) -> DetectorlessScenario
 
 
 class Fixture:
-    """The state of a worker that outlives a trial: its directory and a recipe's backend."""
+    """The state of a worker that outlives a trial: its directory and a recipe's backend.
+
+    It moves the process into a private network for good, if the machine allows that.
+    """
 
     def __init__(  # noqa: PLR0913 (the settings of a worker)
         self,
@@ -137,6 +142,8 @@ class Fixture:
         self.folder = folder
         self.environment = {**environment, TRIAL_VARIABLE: str(folder)}  # of programs under test
         self.switch = VirtualNetwork(namespaces, latency) if namespaces else None
+        needs_host = issubclass(adapter, Service) and adapter.needs_host_network
+        self.system.is_private = bool(self.switch) or (not needs_host and enter_private_network())
         self.servers: Servers | None = None
         self.viewer: Connection | None = None  # pipe to the viewer of interactive trials
         # the backend's resource usage per second without clients
@@ -405,6 +412,8 @@ def run_trials(
             except NoReplicaError as error:
                 result = failed_result(omit_output(str(error)))
                 result.failed_start = escape_controls(str(error))
+                if fixture and fixture.system.is_private and NO_CONNECTION.search(str(error)):
+                    result.failed_start += '; to reach other servers, add network = "host"'
                 reset_fixture(fixture)
             # A failure of the backend, its adapter or this machine: the next trial may succeed
             except Exception as error:

@@ -7,6 +7,7 @@ import json
 from base64 import b64decode, b64encode
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -18,6 +19,16 @@ class LeaseHandler(BaseHTTPRequestHandler):
 
     protocol_version = "HTTP/1.1"
     etcd = ""
+    token = ""
+
+    def parse_request(self) -> bool:
+        """Read a request's headers, and refuse it unless they have the token."""
+        if not super().parse_request():
+            return False
+        is_known = self.headers["Authorization"] == f"Bearer {self.token}"
+        if not is_known:
+            self.send_error(401)
+        return is_known
 
     def respond(self, status: int, lease: dict[str, Any], version: str = "") -> None:
         if version:
@@ -66,4 +77,5 @@ class LeaseHandler(BaseHTTPRequestHandler):
 def serve(host: str, port: str, etcd_port: str) -> None:
     """Serve the API on `port`, with the etcd of the same host as its store."""
     LeaseHandler.etcd = f"{host}:{etcd_port}"
+    LeaseHandler.token, _, _ = Path("tokens.csv").read_text().partition(",")
     ThreadingHTTPServer((host, int(port)), LeaseHandler).serve_forever()

@@ -1,11 +1,14 @@
-"""Give each server a network namespace, so that servers can be partitioned."""
+"""Put servers into network namespaces, to hide them from other users and to partition them."""
 
 import ctypes
 import mmap
 import os
+import socket
+import struct
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from fcntl import ioctl
 from functools import partial
 from itertools import permutations
 from pathlib import Path
@@ -16,6 +19,8 @@ from bench.services.infra.wan_delay import forward_packets, open_tun
 
 CLONE_NEWUSER = 0x10000000
 CLONE_NEWNET = 0x40000000
+SIOCSIFFLAGS = 0x8914
+IFF_UP = 1
 # in place of a server's index: the namespace of everything that is not a server
 OUTSIDE = -1
 # an unused MAC address
@@ -83,19 +88,14 @@ class VirtualNetwork:
         self.latency = latency
         # for each link, whether it drops packets; shared with the process that delays them
         self.dropped_links = memoryview(mmap.mmap(-1, n * n))
-        if os.geteuid() == 0:
-            check_errno(_libc.unshare(CLONE_NEWNET))
-        else:
-            enter_user_namespace()
+        unshare_network(0, 0)  # `ip` needs root
 
         self.namespaces = {OUTSIDE: os.open("/proc/self/ns/net", os.O_RDONLY)}
         for index in range(n):
             check_errno(_libc.unshare(CLONE_NEWNET))
             self.namespaces[index] = os.open("/proc/self/ns/net", os.O_RDONLY)
         self.enter(OUTSIDE)
-        self._ip(
-            OUTSIDE, "link set lo up", "link add eth0 type bridge", *self._address_commands(OUTSIDE)
-        )
+        self._ip(OUTSIDE, "link add eth0 type bridge", *self._address_commands(OUTSIDE))
         for index in range(n):
             space = f"/proc/{os.getpid()}/fd/{self.namespaces[index]}"
             cable = f"link add v{index} type veth peer name eth0 netns {space}"
@@ -193,12 +193,30 @@ class VirtualNetwork:
         )
 
 
-def enter_user_namespace() -> None:
-    """Become root in a new user namespace, with a new network namespace."""
+def enter_private_network() -> bool:
+    """Move this process to a loopback of its own, and return whether the machine allowed that."""
+    enter = partial(unshare_network, os.geteuid(), os.getegid())
+    with suppress(OSError, subprocess.SubprocessError):
+        # A child goes first: Ubuntu grants the namespace, but not the right to set it up
+        subprocess.run(["true"], preexec_fn=enter, check=True)
+        enter()
+        return True
+    return False
+
+
+def unshare_network(inner_user: int, inner_group: int) -> None:
+    """Move this process into a new network namespace, whose loopback is up.
+
+    Anyone but root needs a new user namespace too, and has the given ids there.
+    """
     user = os.geteuid()
     group = os.getegid()
-    check_errno(_libc.unshare(CLONE_NEWNET | CLONE_NEWUSER))
-    write_id_maps(user, group, 0, 0)
+    if user:
+        check_errno(_libc.unshare(CLONE_NEWUSER))
+        write_id_maps(user, group, inner_user, inner_group)
+    check_errno(_libc.unshare(CLONE_NEWNET))
+    with socket.socket() as any_socket:
+        ioctl(any_socket, SIOCSIFFLAGS, struct.pack("16sH22x", b"lo", IFF_UP))
 
 
 def write_id_maps(user: int, group: int, inner_user: int, inner_group: int) -> None:

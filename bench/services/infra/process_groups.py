@@ -334,7 +334,7 @@ class ProcessGroup:
 class Servers(ProcessGroup):
     """The running servers of one system.
 
-    Without a `VirtualNetwork` they share the loopback interface, and cannot be partitioned.
+    Without a `VirtualNetwork` they share this process's loopback, and cannot be partitioned.
     """
 
     def __init__(
@@ -350,7 +350,7 @@ class Servers(ProcessGroup):
         for index in range(n):
             pool = folder / f"{self.name.lower()}-{index}"
             shutil.rmtree(pool, ignore_errors=True)  # left by a backend that failed to start
-            pool.mkdir()
+            pool.mkdir(mode=0o700)  # it may hold a password
             server = Server(index, pool, "127.0.0.1", "127.0.0.1", ports[index::n], peers=self.all)
             if network is not None:
                 server.host = network.host(index)

@@ -64,6 +64,8 @@ SHOWN_LAST_LINES = 3  # of a replica's output, if it fails to start or to lead
 # in place of a kind of partition: the backend closes all connections and refuses new ones
 BACKEND_DOWN = "backend down"
 PORT_TAKEN = re.compile("EADDRINUSE|address already in use", re.IGNORECASE)
+# Redis's error, and redis-py's wordings of it
+NO_REDIS_PASSWORD = re.compile("NOAUTH|Authentication required\\.|HELLO must be called with")
 # The range from which the kernel assigns a port to a program that asks for none
 EPHEMERAL_PORT_RANGE = Path("/proc/sys/net/ipv4/ip_local_port_range")
 CHILD_EXIT_TIMEOUT = 1.0  # seconds that a replica's other processes get to exit after its main one
@@ -94,6 +96,9 @@ def format_last_output(text: str, lines: int = 1) -> str:
     if PORT_TAKEN.search(text):
         how = "env SELF={address} before the command gives each replica its own network"
         return f"it printed: {text}; {how}"
+    if NO_REDIS_PASSWORD.search(text):
+        how = "a Redis that is started for it has its password in REDIS_PASSWORD"
+        return f"it printed: {text}; {how}, and the backend redis-noauth has none"
     if lines == 1:
         return f"it printed: {text}"
     return f"the last lines that it printed: {text}"

@@ -48,6 +48,7 @@ Seconds = Annotated[
 Supervisor = Annotated[
     Literal["service", "container"], Meta(description="write service or container")
 ]
+Network = Annotated[Literal["private", "host"], Meta(description="write private or host")]
 
 
 class ServiceFile(msgspec.Struct, forbid_unknown_fields=True):
@@ -61,6 +62,7 @@ class ServiceFile(msgspec.Struct, forbid_unknown_fields=True):
     ttl: Seconds = 3
     # "service" is the default, since earlier stored runs always used it
     supervisor: Supervisor = msgspec.field(default="service", name="as")
+    network: Network = "private"
     version: Text = ""
     operation: OptionalText = None
     init: OptionalText = None
@@ -95,6 +97,8 @@ class Service(Recipe):
     # each endpoint variable, with the backend to start for it, or an empty string for an external
     # one
     through: ClassVar[Mapping[str, str]] = {}
+    # whether the program connects to anything but the backend that is started for it
+    needs_host_network: ClassVar[bool] = False
     # an error message if a file of its command was not found
     misses: ClassVar[str | None] = None
     # the command that prints the program's version
@@ -234,6 +238,7 @@ def load_service(path: str) -> type[Service]:
         "__doc__": f"The program of {Path(path).name}, as it is.",
         "program": program,
         "through": through,
+        "needs_host_network": file.network == "host" or not ours or "" in through.values(),
         "misses": misses,
         "keys": keys,
         "asks_version": asks_version,

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from pathlib import Path
 
-from bench.services.adapters.servers.kubernetes import TOKEN, Kubernetes, has_real_server
+from bench.services.adapters.servers.kubernetes import Kubernetes, has_real_server
 from bench.services.infra.process_groups import Servers
 from bench.services.workload.example_program_recipe import example_program
 from bench.services.workload.program_replicas import Replicas
@@ -36,8 +36,8 @@ class KubernetesLeader(Service):
     ) -> Replicas:
         assert servers is not None
         scheme = "https" if has_real_server() else "http"
-        config = folder / "kubeconfig"
-        config.write_text(KUBECONFIG.format(token=TOKEN, url=f"{scheme}://{servers.url}"))
+        config = servers.all[0].folder / "kubeconfig"
+        config.write_text(KUBECONFIG.format(token=servers.system.password, url=f"{scheme}://{servers.url}"))
         return super().start(n, servers, {**environment, "KUBECONFIG": str(config)}, folder, contained)
 
     @classmethod

@@ -1,7 +1,8 @@
 """Run a recipe with Sentinel in trials: python sentinel_launcher.py [--no-wait] RECIPE
 
 Sentinels name the primary's own address, which bypasses a replica's proxy. So each replica runs this file, which maps
-that address to the proxy's, and then runs the unmodified recipe. With `--no-wait`, a new leader works at once.
+that address to the proxy's, adds the password, and runs the unmodified recipe.
+With `--no-wait`, a new leader works at once.
 """
 
 import os
@@ -23,7 +24,13 @@ def run_recipe(file: str, waits: bool) -> None:
         host, proxy_port = os.environ[f"REDIS_{index}"].split(":")
         return host, int(proxy_port)
 
-    redis.Sentinel.discover_master = discover_proxy
+    def log_in(addresses: list[list[str]], **options: object) -> redis.Sentinel:
+        options["password"] = os.environ["REDIS_PASSWORD"]
+        return sentinel_class(addresses, sentinel_kwargs=options, **options)
+
+    sentinel_class = redis.Sentinel
+    sentinel_class.discover_master = discover_proxy
+    redis.Sentinel = log_in
     os.environ["REDIS_SENTINELS"] = ",".join(os.environ[f"SENTINEL_{index}"] for index in SERVERS)
     main = runpy.run_path(file)["main"]
     if not waits:

@@ -44,7 +44,7 @@ class SentinelLeader(Service):
         for server in servers.all:
             own[f"REDIS_{server.index}"] = f"{server.host}:{server.ports[0]}"
             own[f"SENTINEL_{server.index}"] = f"{server.host}:{server.ports[1]}"
-        return super().start(n, servers, {**environment, **own}, folder, contained)
+        return super().start(n, servers, {**environment, **own, **servers.system.credentials}, folder, contained)
 
     @classmethod
     def skip_reason(cls) -> str | None:

@@ -15,7 +15,7 @@ from bench.services.adapters.servers.etcd import Etcd
 from bench.services.catalogue import ADAPTERS, RECIPES, SYSTEMS
 from bench.services.harness.options_and_rows import make_system_scenario, read_parameters, skip_reason
 from bench.services.harness.resolve_adapter import load_adapter
-from bench.services.harness.trial_worker import Fixture, TrialRequest, TrialWorker
+from bench.services.harness.trial_worker import TrialRequest, TrialWorker, package_versions
 from bench.services.infra import netns as network
 from bench.services.infra.netns import namespace_hint
 from bench.services.model import Recipe, Server, System
@@ -29,6 +29,7 @@ from bench.services.harness.resolve_adapter import resolve_adapter
 from bench.services.infra.process_groups import Servers
 recipe, folder = resolve_adapter(sys.argv[1]), pathlib.Path(sys.argv[2])
 servers, led = Servers(recipe.service({}), recipe.service.servers, folder), []
+os.environ.update(servers.system.credentials)
 there, here = os.pipe()
 try:
     servers.wait_for_leader()
@@ -267,9 +268,9 @@ def test_etcd_asks_before_it_stands_for_election_as_it_does_by_default_since_3_5
     assert "--pre-vote=true" in Etcd({}).command(server)
 
 
-def test_a_client_library_is_not_called_like_its_server(tmp_path: Path) -> None:
+def test_a_client_library_is_not_called_like_its_server() -> None:
     need_system("redis-lock")
-    assert re.fullmatch(r"redis [\d.]+, redis-py [\d.]+", Fixture("redis-lock", {}, 0, tmp_path).version)
+    assert re.fullmatch(r"redis-py [\d.]+", *package_versions(RECIPES["redis-lock"].packages))
 
 
 def test_the_own_settings_of_a_library_are_those_of_its_example() -> None:

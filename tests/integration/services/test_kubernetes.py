@@ -15,31 +15,36 @@ from tests.helpers.needs import need_containers, need_networks, need_system
 from tests.helpers.nightly import parametrize
 
 REQUESTS = """
-import http.client, json, pathlib, ssl, sys
+import http.client, json, os, pathlib, ssl, sys
 from bench.services.adapters.servers import kubernetes
 from bench.services.infra.process_groups import Servers
+from tests.helpers.sockets import list_listeners
 is_real = sys.argv[2] == "real"
 kubernetes.has_real_server = lambda: is_real
 servers = Servers(kubernetes.Kubernetes({}), 1, pathlib.Path(sys.argv[1]))
-def send(method, path, body=None):
+def send(method, path, body=None, token=servers.system.password):
     connection = http.client.HTTPConnection(servers.url)
     if is_real:
         connection = http.client.HTTPSConnection(servers.url, context=ssl._create_unverified_context())
-    headers = {"Authorization": f"Bearer {kubernetes.TOKEN}", "Content-Type": "application/json"}
+    headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
     leases = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
     connection.request(method, leases + path, body and json.dumps(body), headers)
     response = connection.getresponse()
     statuses.append(response.status)
-    return json.load(response)
+    return response.read()
 try:
     servers.wait_for_leader()
     statuses = []
     send("GET", "/a")
     send("POST", "?timeout=5s", {"metadata": {"name": "a"}, "spec": {}})
     send("POST", "", {"metadata": {"name": "a"}, "spec": {}})
-    lease = send("GET", "/a?timeout=5s")
+    lease = json.loads(send("GET", "/a?timeout=5s"))
     for holder in ("first", "second"):
         send("PUT", "/a?timeout=5s", lease | {"spec": {"holderIdentity": holder}})
+    for wrong in ("election-bench", kubernetes.Kubernetes({}).password):
+        send("GET", "/a", token=wrong)
+    if is_real:  # its etcd has no port
+        assert [port for _, port in list_listeners(os.getpid())] == servers.all[0].ports[:1]
     print(statuses)
 finally:
     servers.close()
@@ -51,7 +56,7 @@ def test_both_api_servers_answer_alike(server: str, tmp_path: Path) -> None:
     need_system("kube-scheduler" if server == "real" else "kubernetes-lease")
     command = [sys.executable, "-c", REQUESTS, str(tmp_path), server]
     printed = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, cwd=ROOT).stdout
-    assert json.loads(printed) == [404, 201, 409, 200, 200, 409]
+    assert json.loads(printed) == [404, 201, 409, 200, 200, 409, 401, 401]
 
 
 @pytest.mark.nightly

@@ -54,9 +54,10 @@ def test_a_server_listens_only_on_loopback(name: str) -> None:
     assert {*client_ports} <= {port for _, port in listeners}
 
 
-def test_the_proxies_of_a_trial_listen_only_on_loopback() -> None:
+def test_the_proxies_of_a_trial_listen_only_on_loopback(tmp_path: Path) -> None:
     need_system("redis-leader")
-    with closing(TrialWorker("redis-leader", {})) as worker:
+    (tmp_path / "mine.toml").write_text("command = 'sleep 600'\nthrough = 'URL=redis'\nnetwork = 'host'")
+    with closing(TrialWorker(str(tmp_path / "mine.toml"), {})) as worker:
         worker.submit(TrialRequest(n=2, plan=Plan(), settle_time=300, horizon=600))
         # Redis, and for each replica a proxy and a socket for its operations
         wait_until(lambda: len(list_listeners(worker.process.pid)) >= 5, "the replicas")

@@ -1,23 +1,30 @@
-"""PostgreSQL and Patroni need a password, which their clients get and no result holds."""
+"""On a shared loopback, servers that can run code need a secret, which their clients get and no result holds."""
 
 import json
 import shlex
+import ssl
+import subprocess
 import sys
 from base64 import b64encode
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress
-from http.client import HTTPConnection
+from http.client import HTTPConnection, HTTPSConnection
+from itertools import product
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import psutil
 import pytest
 
-from bench.services.adapters.applications.patroni import Patroni
+from bench.services.adapters.applications.patroni import Patroni, locate_certificate
+from bench.services.adapters.applications.redis_cluster import RedisCluster
 from bench.services.adapters.servers.postgres import Postgres
+from bench.services.adapters.servers.redis import Redis
+from bench.services.adapters.servers.redis_sentinel import RedisSentinel
 from bench.services.catalogue import format_missing
 from bench.services.infra.process_groups import Servers
-from bench.services.model import System, ask
+from bench.services.model import Server, System, talk
+from tests import ROOT
 from tests.helpers.commands import bench, run_command
 from tests.helpers.example_programs import end
 from tests.helpers.needs import need_containers, need_system
@@ -53,7 +60,6 @@ def check_postgres(servers: Servers) -> None:
     """Assert that PostgreSQL needs the password, and that other users cannot find it."""
     import psycopg
 
-    password = servers.system.credentials["PGPASSWORD"]
     for server in servers.all:
         url = servers.system.url.format(f"{server.host}:{server.ports[0]}")
         for replication in ("false", "true"):
@@ -63,6 +69,14 @@ def check_postgres(servers: Servers) -> None:
                     psycopg.connect(url, replication=replication, password=wrong)
         with psycopg.connect(url) as session:
             assert session.execute("SHOW unix_socket_directories").fetchone() == ("",)
+    check_hidden(servers)
+
+
+def check_hidden(servers: Servers) -> None:
+    """Assert that other users cannot find the password, and that it is new each time."""
+    password = servers.system.password
+    assert password != type(servers.system)({}).password
+    for server in servers.all:
         assert server.folder.stat().st_mode & 0o077 == 0
         for log in server.folder.glob("*log"):  # error messages quote them
             assert password not in log.read_text()
@@ -74,7 +88,46 @@ def check_postgres(servers: Servers) -> None:
 def test_postgresql_needs_the_password() -> None:
     with serve(Postgres, 1) as servers:
         check_postgres(servers)
-    assert Postgres({}).password != Postgres({}).password
+
+
+@parametrize(
+    ("system", "n", "ports"), [(Redis, 1, [0])], nightly=[(RedisSentinel, 3, [0, 1]), (RedisCluster, 3, [0, 2])]
+)
+def test_redis_needs_the_password(system: type[Redis], n: int, ports: list[int]) -> None:
+    with serve(system, n) as servers:
+        for server, port in product(servers.all, ports):
+            assert talk(server, b"PING\r\n", port).startswith(b"-NOAUTH")
+            assert servers.system.talk(server, b"PING\r\n", port) == b"+PONG\r\n"
+        url = servers.system.url.format(f"127.0.0.1:{servers.all[0].ports[0]}")
+        assert subprocess.check_output(["redis-cli", "-u", url, "ping"]) == b"PONG\n"
+        check_hidden(servers)
+
+
+# In a process of its own, because importing PySyncObj breaks psutil
+ASK_PYSYNCOBJ = """
+import pathlib, sys
+from bench.services.adapters.servers.pysyncobj import Pysyncobj
+from bench.services.infra.process_groups import Servers
+from bench.services.model import wait_until
+from pysyncobj.utility import TcpUtility, UtilityException
+servers = Servers(Pysyncobj({}), 1, pathlib.Path(sys.argv[1]))
+def answers(password):
+    try:
+        return bool(TcpUtility(password, timeout=5).executeCommand(servers.url, ["status"]))
+    except UtilityException:
+        return False
+try:
+    servers.wait_for_leader()
+    print(answers(servers.system.password), answers(None), answers("other"))
+finally:
+    servers.close()
+"""
+
+
+def test_pysyncobj_needs_the_password(tmp_path: Path) -> None:
+    need_system("pysyncobj")
+    printed = subprocess.check_output([sys.executable, "-c", ASK_PYSYNCOBJ, tmp_path], cwd=ROOT, text=True)
+    assert printed == "True False False\n"
 
 
 def reload_patroni(address: str, password: str) -> int:
@@ -85,16 +138,32 @@ def reload_patroni(address: str, password: str) -> int:
         return connection.getresponse().status
 
 
+def ask_etcd(server: Server, port: int, has_certificate: bool) -> int:
+    """Ask etcd for its version over TLS, and return the HTTP status."""
+    certificate, key = locate_certificate(server)
+    context = ssl.create_default_context(cafile=certificate)
+    if has_certificate:
+        context.load_cert_chain(certificate, key)
+    with closing(HTTPSConnection(server.host, port, context=context)) as connection:
+        connection.request("GET", "/version")
+        return connection.getresponse().status
+
+
 @parametrize("n", [1], nightly=[3])
-def test_patroni_and_its_etcd_need_the_password(n: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_patroni_needs_the_password_and_its_etcd_a_certificate(
+    n: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("HOME", str(tmp_path))
     with serve(Patroni, n) as servers:
         check_postgres(servers)
         for server in servers.all:
-            rest_api, etcd = (f"{server.host}:{port}" for port in server.ports[1:3])
+            rest_api = f"{server.host}:{server.ports[1]}"
             assert reload_patroni(rest_api, "") == reload_patroni(rest_api, "postgres") == 401
             assert reload_patroni(rest_api, servers.system.credentials["PGPASSWORD"]) == 202
-            assert "user name is empty" in ask(etcd, "/v3/kv/put", {"key": "YQ=="})["message"]
+            for port in server.ports[2:]:  # for clients, and for peers
+                assert ask_etcd(server, port, has_certificate=True) == 200
+                with pytest.raises((ssl.SSLError, ConnectionError)):
+                    ask_etcd(server, port, has_certificate=False)
     assert not [*tmp_path.iterdir()]  # Patroni writes its password file there by default
 
 

@@ -6,32 +6,26 @@ A server is a machine with PostgreSQL, Patroni and a member of the etcd that Pat
 
 import json
 import re
+import subprocess
 import sys
 from collections.abc import Mapping
-from contextlib import suppress
 from copy import copy
-from http.client import HTTPException
-from math import inf
-from pathlib import Path
 from shlex import join
 from typing import Any
 
 from algorithms.model import switch
 from algorithms.parameter import seconds
-from bench._support.host.python_command import python_command
 from bench.services.adapters.servers.etcd import Etcd
-from bench.services.adapters.servers.postgres import (
-    AUTH_METHOD,
-    PASSWORD_FILE,
-    POSTGRES_BIN,
-    Postgres,
-)
-from bench.services.model import Server, View, ask, wait_until
+from bench.services.adapters.servers.postgres import AUTH_METHOD, POSTGRES_BIN, Postgres
+from bench.services.model import Server, View, ask
 
 PG_HBA_RULES = [f"host all all all {AUTH_METHOD}", f"host replication all all {AUTH_METHOD}"]
-ETCD_USER = "root"  # also its role; etcd requires both
-# The lowest cost: a random password needs no slow hash, which would delay each login
-ETCD_OPTIONS = "--bcrypt-cost=4"
+# One self-signed certificate is the authority, and identifies etcd's members and clients
+MAKE_CERTIFICATE = (
+    *("openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"),
+    *("-subj", "/CN=etcd", "-addext", "subjectAltName=IP:127.0.0.1"),
+    *("-keyout", "etcd.key", "-out", "etcd.crt"),
+)
 
 
 class Patroni(Postgres):
@@ -43,7 +37,7 @@ class Patroni(Postgres):
     own_source = "[dynamic configuration](https://patroni.readthedocs.io/en/latest/dynamic_configuration.html)"
     elects = True
     decides = "ttl = {ttl} s"
-    programs = {**Postgres.programs, **Etcd.programs}
+    programs = {**Postgres.programs, **Etcd.programs, "openssl": "apt install openssl"}
     packages = ("patroni", "psycopg")
     wants = 4
     detaches = True
@@ -90,11 +84,13 @@ class Patroni(Postgres):
             "connect_address": f"{host}:{rest}",
             "authentication": account,
         }
-        etcd = {
-            "hosts": [f"{it.host}:{it.ports[2]}" for it in server.peers],
-            "username": ETCD_USER,
-            "password": self.password,
-        }
+        etcd: dict[str, Any] = {"hosts": [f"{it.host}:{it.ports[2]}" for it in server.peers]}
+        # Whoever can write Patroni's keys can configure PostgreSQL, and so run commands
+        if not self.is_private:
+            if server.index == 0:
+                subprocess.run(MAKE_CERTIFICATE, cwd=server.folder, capture_output=True, check=True)
+            certificate, key = locate_certificate(server)
+            etcd |= {"protocol": "https", "cacert": certificate, "cert": certificate, "key": key}
         settings = {
             "scope": "main",
             "name": f"s{server.index}",
@@ -109,13 +105,16 @@ class Patroni(Postgres):
         members = [copy(it) for it in server.peers]
         for member in members:
             member.ports, member.peers = member.ports[2:], members
-        etcd = join(Etcd({}).command(members[server.index]))
-        address = f"{server.admin}:{server.ports[2]}"
-        protect = join(python_command(__name__, "protect_etcd", address))
+        etcd = Etcd({}).command(members[server.index])
+        if not self.is_private:
+            etcd = [word.replace("http://", "https://") for word in etcd]
+            certificate, key = locate_certificate(server)
+            for side in ("--", "--peer-"):
+                etcd += [f"{side}cert-file={certificate}", f"{side}key-file={key}"]
+                etcd += [f"{side}trusted-ca-file={certificate}", f"{side}client-cert-auth"]
         # Patroni hands the password to initdb in a temporary file, which a kill would leave behind
         patroni = f"TMPDIR=$PWD exec {sys.executable} -m patroni patroni.yml"
-        script = f"{etcd} {ETCD_OPTIONS} 2>etcd.log & [ -d postgres ] || {protect} && {patroni}"
-        return ["sh", "-c", script]
+        return ["sh", "-c", f"{join(etcd)} 2>etcd.log & {patroni}"]
 
     def view(self, server: Server) -> View:
         state = ask(f"{server.admin}:{server.ports[1]}", "/patroni")
@@ -136,20 +135,7 @@ class Patroni(Postgres):
         return all_stream and ("sync_standby" in standbys) == self.synchronous
 
 
-def protect_etcd(address: str) -> None:
-    """Make a new etcd cluster require the password, as soon as it has a leader.
-
-    Whoever can write Patroni's keys can configure PostgreSQL, and so run commands. Every server
-    calls this; etcd refuses the steps that another one has already taken.
-    """
-    account = {"name": ETCD_USER, "password": Path(PASSWORD_FILE).read_text()}
-
-    def enable() -> bool:
-        with suppress(OSError, HTTPException):
-            ask(address, "/v3/auth/user/add", account)
-            ask(address, "/v3/auth/user/grant", {"user": ETCD_USER, "role": ETCD_USER})
-            ask(address, "/v3/auth/enable", {})
-            return "token" in ask(address, "/v3/auth/authenticate", account)
-        return False
-
-    wait_until(enable, inf, Patroni.period)  # the trial limits the time of a start
+def locate_certificate(server: Server) -> tuple[str, str]:
+    """Return the paths of etcd's certificate and of its key, which all servers share."""
+    folder = server.peers[0].folder
+    return f"{folder}/etcd.crt", f"{folder}/etcd.key"

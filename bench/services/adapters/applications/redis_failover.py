@@ -13,7 +13,7 @@ from bench.services.model import Server
 
 
 @cache
-def get_client(server: Server) -> Any:
+def get_client(server: Server, password: str) -> Any:
     """Return the cached client of `server`, which reuses its connection until that fails."""
     from redis import Redis
     from redis.backoff import NoBackoff
@@ -22,6 +22,7 @@ def get_client(server: Server) -> Any:
     return Redis(
         server.admin,
         server.ports[0],
+        password=password,
         socket_timeout=1,
         retry=Retry(NoBackoff(), 0),
         decode_responses=True,
@@ -37,7 +38,7 @@ class RedisFailover(RedisSentinel):
     packages = ("redis",)
 
     def write(self, server: Server, value: str) -> bool:
-        return bool(get_client(server).sadd("writes", value))
+        return bool(get_client(server, self.password).sadd("writes", value))
 
     def read(self, server: Server) -> set[str]:
-        return set(get_client(server).smembers("writes"))
+        return set(get_client(server, self.password).smembers("writes"))

@@ -14,7 +14,7 @@ from algorithms.parameter import seconds
 from bench._support.host.fork import die_with_parent
 from bench.services.adapters.servers.kubernetes import (
     INSTALL,
-    TOKEN,
+    TOKEN_VARIABLE,
     Kubernetes,
     kubernetes_version,
 )
@@ -52,7 +52,7 @@ class KubeScheduler(Recipe):
         cluster = {"server": f"https://{self.host}:{self.port}", "insecure-skip-tls-verify": True}
         configuration = {
             "clusters": [{"name": "bench", "cluster": cluster}],
-            "users": [{"name": "bench", "user": {"token": TOKEN}}],
+            "users": [{"name": "bench", "user": {"token": os.environ[TOKEN_VARIABLE]}}],
             "contexts": [{"name": "bench", "context": {"cluster": "bench", "user": "bench"}}],
             "current-context": "bench",
         }

@@ -13,13 +13,14 @@ the Lease that the leader replaced. The client counts whole seconds and rejects 
 """
 
 import math
+import os
 from contextlib import suppress
 from typing import Any
 from uuid import uuid4
 
 from algorithms.model import choice, number
 from algorithms.parameter import seconds
-from bench.services.adapters.servers.kubernetes import TOKEN, Kubernetes, has_real_server
+from bench.services.adapters.servers.kubernetes import TOKEN_VARIABLE, Kubernetes, has_real_server
 from bench.services.model import Recipe
 
 
@@ -73,7 +74,8 @@ class KubernetesLease(Recipe):
             settings.verify_ssl = False  # its certificate is self-signed
         if self.client == "go":
             settings.retries = False
-        client = ApiClient(settings, header_name="Authorization", header_value=f"Bearer {TOKEN}")
+        login = f"Bearer {os.environ[TOKEN_VARIABLE]}"
+        client = ApiClient(settings, header_name="Authorization", header_value=login)
         lock.api_instance = CoordinationV1Api(client)
         if self.client == "go":
             self.emulate_client_go(client.rest_client)

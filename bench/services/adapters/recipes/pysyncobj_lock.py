@@ -5,6 +5,7 @@ Replicas join the cluster as non-voting members. The library renews the lock in 
 clock, so all clocks must be synchronized. There is no fencing token.
 """
 
+import os
 import time
 from contextlib import suppress
 
@@ -25,11 +26,12 @@ class PysyncobjLock(ClockedRecipe):
     apart = True
 
     def contend(self) -> None:
-        from pysyncobj import SyncObj, SyncObjException
+        from pysyncobj import SyncObj, SyncObjConf, SyncObjException
         from pysyncobj.batteries import ReplLockManager
 
         lock = ReplLockManager(self.ttl, str(self.me))
-        member = SyncObj(None, [f"{self.host}:{port}" for port in self.ports], consumers=[lock])
+        settings = SyncObjConf(password=os.environ["PYSYNCOBJ_PASSWORD"] or None)
+        member = SyncObj(None, [f"{self.host}:{port}" for port in self.ports], settings, [lock])
         try:
             while True:
                 began, pause = time.monotonic(), 0.1

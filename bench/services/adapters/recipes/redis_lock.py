@@ -7,6 +7,7 @@ tokens, so the server's wall clock serves as one; a counter would restart at 1 w
 has no persistence.
 """
 
+import os
 import time
 from typing import Any, ClassVar
 
@@ -39,12 +40,13 @@ class RedisLock(ClockedRecipe):
     poll: float = seconds(0.1, 0.001, "how long a follower waits between two attempts, in seconds")
 
     def client_options(self) -> dict[str, Any]:
-        """Return the client's timeout and retry options."""
+        """Return the client's password, and its timeout and retry options."""
         from redis.backoff import ExponentialWithJitterBackoff
         from redis.retry import Retry
 
         retry = Retry(ExponentialWithJitterBackoff(base=0.01, cap=1), int(self.retries))
-        return {"socket_timeout": self.timeout, "retry": retry}
+        password = os.environ["REDIS_PASSWORD"]
+        return {"password": password, "socket_timeout": self.timeout, "retry": retry}
 
     def connect(self) -> Any:
         """Return a client of the server."""

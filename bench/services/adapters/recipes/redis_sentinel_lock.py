@@ -5,6 +5,7 @@ the same as for a single server; only the client differs: it discovers the prima
 sentinels.
 """
 
+import os
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
@@ -43,9 +44,10 @@ class RedisSentinelLock(RedisLock):
         from redis.sentinel import Sentinel
 
         host, ways = self.host, self.proxy_ports
+        options = {"password": os.environ["REDIS_PASSWORD"], "socket_timeout": self.timeout}
         for port in set(self.ports[::2]) - {*ways.values()}:
             with suppress(RedisError):  # a server that is down is not the primary
-                config = Redis(host, port, socket_timeout=self.timeout).config_get("port")
+                config = Redis(host, port, **options).config_get("port")
                 ways[int(config["port"])] = port
 
         class Finder(Sentinel):  # type: ignore[misc]
@@ -53,5 +55,5 @@ class RedisSentinelLock(RedisLock):
                 return host, ways[super().discover_master(service_name)[1]]
 
         sentinels = [(self.host, port) for port in self.ports[1::2]]
-        finder = Finder(sentinels, socket_timeout=self.timeout)
+        finder = Finder(sentinels, sentinel_kwargs=options)
         return finder.master_for("main", **self.client_options())

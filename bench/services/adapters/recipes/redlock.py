@@ -6,6 +6,7 @@ token: each server could count leaders, but the counts would diverge.
 """
 
 import math
+import os
 import sys
 import time
 
@@ -44,8 +45,10 @@ class Redlock(ClockedRecipe):
         from redis.retry import Retry
 
         retry = Retry(ExponentialWithJitterBackoff(base=0.01, cap=1), int(self.retries))
+        password = os.environ["REDIS_PASSWORD"]
         masters = {
-            Client(self.host, port, socket_timeout=self.timeout, retry=retry) for port in self.ports
+            Client(self.host, port, password=password, socket_timeout=self.timeout, retry=retry)
+            for port in self.ports
         }
         lock = Lock(
             key=self.key, masters=masters, auto_release_time=self.ttl, num_extensions=sys.maxsize

@@ -2,12 +2,12 @@
 
 import json
 import socket
+import subprocess
+from shlex import quote
 
 from bench.services.model import Server, System, View
 
-NO_AUTH_OPTIONS = " ".join(
-    f"--auth-{who}-required=none" for who in ("cluster", "service", "client")
-)
+MAKE_KEYRING = ("ceph-authtool", "--create-keyring", "keyring", "--gen-key", "--name=mon.")
 PATH_OPTIONS = "--mon-data=data --admin-socket=control --run-dir=. --conf=/dev/null"
 
 
@@ -22,12 +22,18 @@ class CephMon(System):
     silence = 15.0
     programs = {"ceph-mon": "apt install ceph-mon  # 140 MB"}
 
+    def prepare(self, server: Server) -> None:
+        # Without a key, any client could have a monitor load a plugin
+        if server.index == 0:
+            subprocess.run(MAKE_KEYRING, cwd=server.folder, capture_output=True, check=True)
+
     def command(self, server: Server) -> list[str]:
         others = " ".join(f"--add s{it.index} {it.host}:{it.ports[0]}" for it in server.peers)
-        monitor = f"ceph-mon --id=s{server.index} {NO_AUTH_OPTIONS} {PATH_OPTIONS}"
+        monitor = f"ceph-mon --id=s{server.index} {PATH_OPTIONS}"
         cluster = "00000000-0000-0000-0000-000000000001"
         make_map = f"monmaptool --create --fsid {cluster} {others} map"
-        make = f"{make_map} && mkdir data && {monitor} --mkfs --monmap=map"
+        keyring = quote(f"{server.peers[0].folder}/keyring")
+        make = f"{make_map} && mkdir data && {monitor} --mkfs --monmap=map --keyring={keyring}"
         # The braces skip the setup when a monitor restarts with its data
         return ["sh", "-c", f"[ -d data ] || {{ {make}; }} && exec {monitor} --foreground"]
 

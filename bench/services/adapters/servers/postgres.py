@@ -6,7 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, ClassVar
 
-from bench.services.model import Server, System, View, first_line
+from bench.services.model import PASSWORD_FILE, Server, System, View, first_line
 
 # Debian does not put these on PATH
 POSTGRES_BIN = max(Path("/usr/lib/postgresql").glob("*/bin"), default=Path("/usr/bin"))
@@ -16,7 +16,6 @@ SELECT (SELECT count(*) FROM pg_database WHERE datname <> 'postgres' AND NOT dat
     + (SELECT count(*) FROM pg_roles WHERE rolname <> 'postgres' AND rolname !~ '^pg_')
 """
 AUTH_METHOD = "scram-sha-256"
-PASSWORD_FILE = "password"  # in a server's directory; other users could read a command line
 INITDB_OPTIONS = f"--no-sync --username=postgres --auth={AUTH_METHOD} --pwfile={PASSWORD_FILE}"
 SERVER_OPTIONS = "-c dynamic_shared_memory_type=mmap -c log_connections=on"
 
@@ -35,13 +34,12 @@ class Postgres(System):
     def __init__(self, parameters: Mapping[str, Any]) -> None:
         super().__init__(parameters)
         self.sessions: dict[int, Any] = {}  # of the writing clients, by server
-        # A superuser can run any command under the server's account
+        # Also in a private network. A superuser can run any command under the server's account
         self.password = secrets.token_hex(16)
         self.url = f"postgresql://postgres:{self.password}@{{}}/postgres"
         self.credentials = {"PGPASSWORD": self.password}
 
     def prepare(self, server: Server) -> None:
-        server.folder.chmod(0o700)
         (server.folder / PASSWORD_FILE).write_text(self.password)
 
     def command(self, server: Server) -> list[str]:

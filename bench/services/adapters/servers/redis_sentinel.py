@@ -10,7 +10,7 @@ from typing import Any
 from algorithms.model import choice, count
 from algorithms.parameter import seconds
 from bench.services.adapters.servers.redis import Redis
-from bench.services.model import Server, View, talk, wait_until
+from bench.services.model import Server, View, wait_until
 
 SENTINEL = 'setpriv --pdeathsig KILL sh -c "sleep 1; exec redis-sentinel sentinel.conf"'
 START_WITH_SENTINEL = f"{SENTINEL} & exec redis-server redis.conf"
@@ -54,8 +54,6 @@ class RedisSentinel(Redis):
     def prepare(self, server: Server) -> None:
         primary = f"{server.peers[0].host} {server.peers[0].ports[0]}"
         quorum = len(server.peers) // 2 + 1
-        addresses = " ".join(dict.fromkeys((server.host, server.admin)))
-        common = [f"bind {addresses}", "protected-mode no"]
         redis = [f"port {server.ports[0]}", 'save ""', f"min-replicas-to-write {self.min_replicas}"]
         redis.append(f"min-replicas-max-lag {self.max_lag:.0f}")
         if server.index:
@@ -63,25 +61,29 @@ class RedisSentinel(Redis):
         sentinel = [f"port {server.ports[1]}", f"sentinel monitor main {primary} {quorum}"]
         sentinel.append(f"sentinel down-after-milliseconds main {self.down_after * 1000:.0f}")
         sentinel.append(f"sentinel failover-timeout main {self.failover_timeout * 1000:.0f}")
-        (server.folder / "redis.conf").write_text("\n".join(common + redis))
-        (server.folder / "sentinel.conf").write_text("\n".join(common + sentinel))
+        if self.password:
+            redis.append(f"masterauth {self.password}")
+            sentinel.append(f"sentinel auth-pass main {self.password}")
+        self.write_config(server, "redis.conf", *redis)
+        self.write_config(server, "sentinel.conf", *sentinel)
 
     def command(self, server: Server) -> list[str]:
         return ["sh", "-c", START_WITH_SENTINEL]
 
     def query_sentinel(self, server: Server) -> dict[str, str]:
         """Return what the sentinel of `server` knows about the primary."""
-        words = talk(server, b"SENTINEL MASTER main\r\n", port=1).decode().split("\r\n")[2::2]
+        reply = self.talk(server, b"SENTINEL MASTER main\r\n", port=1)
+        words = reply.decode().split("\r\n")[2::2]
         return dict(zip(words[::2], words[1::2], strict=False))
 
     def view(self, server: Server) -> View:
-        role, _, info = talk(server, b"ROLE\r\nINFO server\r\n").partition(b"# Server")
+        role, _, info = self.talk(server, b"ROLE\r\nINFO server\r\n").partition(b"# Server")
         ends = b"shutdown_in" in info  # it refuses writes and waits for its replicas
         is_led = "down" not in self.query_sentinel(server)["flags"]
         return View(b"master" in role and not ends, is_led)
 
     def is_ready(self, server: Server) -> bool:
-        role = talk(server, b"ROLE\r\n")
+        role = self.talk(server, b"ROLE\r\n")
         if b"master" not in role and b"connected" not in role:
             return False  # sentinels do not promote a replica before its first sync
         told = self.query_sentinel(server)  # sentinels cannot elect before they know each other
@@ -92,6 +94,6 @@ class RedisSentinel(Redis):
 
         Otherwise the other sentinels would wait for `down_after`.
         """
-        if self.planned == "yes" and b"master" in talk(server, b"ROLE\r\n"):
-            talk(server, b"SENTINEL FAILOVER main\r\n", port=1)
+        if self.planned == "yes" and b"master" in self.talk(server, b"ROLE\r\n"):
+            self.talk(server, b"SENTINEL FAILOVER main\r\n", port=1)
             wait_until(lambda: self.query_sentinel(server)["port"] != str(server.ports[0]), 10)

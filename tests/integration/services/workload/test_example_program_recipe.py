@@ -293,7 +293,9 @@ def test_another_copy_leads_once_sentinels_have_replaced_the_primary(folder: Pat
     """Its token is higher, although the new primary may not have had the last one."""
     need_system("redis-sentinel-lock")
     program = write_variant(folder, "redis_leader.py", PRIMARY='"main"')
-    servers = Servers(RedisSentinel({"down_after": 5.0}), 3, folder)
+    system = RedisSentinel({"down_after": 5.0})
+    system.password = ""  # the program has none for sentinels
+    servers = Servers(system, 3, folder)
     try:
         servers.wait_for_leader()
         sentinels = ",".join(f"{server.host}:{server.ports[1]}" for server in servers.all)

@@ -40,6 +40,7 @@ ASKED = {
         (redis("SET", "NX", "EX"), ["SET"]),
         (redis("MULTI") + redis("EXPIRE", "secret", "9") + redis("EXEC"), ["MULTI", "EXPIRE", "EXEC"]),
         (redis("EVAL", SCRIPT, "1", "secret"), ["EVAL GET PEXPIRE"]),
+        (redis("AUTH", "secret") + redis("HELLO", "3", "AUTH", "default", "secret"), ["AUTH", "HELLO"]),
         (redis("client", "setname", "secret"), ["CLIENT SETNAME"]),
         (redis("SET", "key", redis("secret").decode() + "\x16\x03") + redis("DEL", "key"), ["SET", "DEL"]),
     ],
