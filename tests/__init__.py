@@ -4,7 +4,7 @@ Shared builders and fixtures are in `helpers/` and `conftest.py`. What tests run
 `faulty_algorithms/`, `literature/`, `service_programs/` and `stored_runs/`. A reported election bug becomes a class in
 `faulty_algorithms/known_bugs/`, with a line in `FOUND_BY` of `nightly/verify/test_known_bugs.py`.
 
-Before you move a slow test to a higher tier, make it cheap. `make test TESTS=--durations=20` lists the slowest ones.
+Before you move a slow test to a higher tier, make it cheap. `pytest --test-times=FILE` records the CPU time of each.
 
 - Share a run in a fixture. Tests of layout and wording read `small_bench`, a seeded run like that of `make bench`.
 - Call the function instead of the command, or leave out the figures with the fixture `no_figures`.

@@ -16,6 +16,7 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults.catalogue import list_forms
 from tests import ROOT
 from tests.helpers.nightly import AREAS, find_area
+from tests.helpers.timing_log import pytest_runtest_protocol  # noqa: F401
 
 os.environ.pop("CI", None)  # commands are stricter there; tests of that set it themselves
 os.environ["OPENBLAS_NUM_THREADS"] = "1"  # its idle threads would spin in each process that loads numpy
@@ -56,6 +57,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--complete", action="store_true", help="a test fails if it is skipped for want of something")
     parser.addoption("--nightly", action="store_true", help="add the tests and cases that have the mark `nightly`")
     parser.addoption("--area", choices=["all", *AREAS], help="run only the nightly tests of this job")
+    parser.addoption("--test-times", metavar="FILE", help="append the time and the CPU time of each test; needs Linux")
     parser.addoption("--accept", action="store_true", help="rewrite the expected files, instead of checking them")
 
 

@@ -9,9 +9,19 @@ permissions:
   contents: read
 
 jobs:
-  all:
+  stage:
+    name: ${{ matrix.stage }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 40
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: # those of .ci/run
+          - static
+          - core
+          - packages
+          - gate
+          - integration
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6
@@ -21,9 +31,9 @@ jobs:
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 # lets replicas have network namespaces
       - run: | # root installs the real systems
           export GATE_ARGS="--junit gate.xml --bench-json counts.json --markdown $GITHUB_STEP_SUMMARY"
-          sudo -E env "PATH=$PATH" .ci/run
+          sudo -E env "PATH=$PATH" .ci/run ${{ matrix.stage }}
       - uses: actions/upload-artifact@v7
-        if: always()
+        if: always() && matrix.stage == 'gate'
         with:
           name: message-complexity
           path: |

@@ -5,6 +5,7 @@ import re
 import shlex
 import shutil
 import subprocess
+import sys
 from importlib.util import find_spec
 from pathlib import Path
 from typing import NamedTuple
@@ -13,8 +14,9 @@ import pytest
 
 from tests import BIN, ROOT
 from tests.conftest import has_timing_mark
-from tests.helpers.needs import need
+from tests.helpers.needs import need, need_linux
 from tests.helpers.nightly import find_area
+from tests.helpers.timing_log import read_cpu_time
 
 CI = ROOT / ".ci" / "run"
 WORKFLOWS = sorted((ROOT / ".github" / "workflows").glob("*.yml"))
@@ -23,6 +25,8 @@ FILES = sorted((ROOT / "tests").rglob("test_*.py"))
 STAND_IN_MAKE = """
 echo "make $*" >>commands
 echo "made $1"
+times=$(echo ${TESTS#*--test-times=})
+[ "$1" != test ] || for cpu in $(seq 12); do echo "1.0 s $cpu.0 s  test_$cpu"; done >>$times
 case " $FAILING " in *" $1 "*) echo "FAILED planted in $1"; exit 2;; esac
 """
 
@@ -35,16 +39,17 @@ def dry_run(*targets: str) -> str:
     return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
 
 
-def run_ci(folder: Path, *failing: str) -> tuple[subprocess.CompletedProcess[str], list[str]]:
+def run_ci(folder: Path, *failing: str, stages=()) -> tuple[subprocess.CompletedProcess[str], list[str]]:
     """Run `.ci/run` with a stand-in for make, in which some targets fail. Also return the commands that it got."""
     need("bash")
-    (folder / ".ci").mkdir()
+    (folder / ".ci").mkdir(parents=True)
+    (folder / "commands").touch()
     for name, script in ((".ci/install-programs", ""), ("make", STAND_IN_MAKE)):
         (folder / name).write_text(f"#!/bin/sh\n{script}")
         (folder / name).chmod(0o755)
     path = f"{folder}{os.pathsep}{os.environ['PATH']}"
     environment = {"PATH": path, "FAILING": " ".join(failing), "GATE_ARGS": "-a bully"}
-    done = subprocess.run([shutil.copy(CI, folder / ".ci")], env=environment, capture_output=True, text=True)
+    done = subprocess.run([shutil.copy(CI, folder / ".ci"), *stages], env=environment, capture_output=True, text=True)
     return done, (folder / "commands").read_text().splitlines()
 
 
@@ -53,8 +58,34 @@ def test_ci_begins_with_the_quick_stages_and_shows_the_output_of_all(tmp_path: P
     targets = [command.split()[1] for command in commands]
     assert done.returncode == 0
     assert set(targets[:5]) == {"setup-all", "lint", "types", "test-expected", "test"}
-    assert sorted(done.stdout.splitlines()) == sorted(f"made {target}" for target in targets)
+    output, stages, tests = (part.splitlines() for part in done.stdout.split("\n\n"))
+    assert sorted(output) == sorted(f"made {target}" for target in targets)
     assert "make regress ARGS=-a bully" in commands
+    assert [line.split()[-1] for line in stages[1:]] == ["install", *list_jobs()]
+    assert [line.split()[-1] for line in tests[1:]] == [f"test_{cpu}" for cpu in range(12, 2, -1)]
+
+
+def list_jobs() -> list[str]:
+    """List the stages for which the workflow of each commit has a job."""
+    return re.findall(r"^ +- (\w+)$", (ROOT / ".github" / "workflows" / "check.yml").read_text(), re.MULTILINE)
+
+
+def test_the_jobs_together_run_each_target_of_ci_once(tmp_path: Path) -> None:
+    apart = [it for job in list_jobs() for it in run_ci(tmp_path / job, stages=[job])[1][1:]]
+    assert sorted(apart) == sorted(run_ci(tmp_path)[1][1:])
+    done, commands = run_ci(tmp_path / "unknown", stages=["tests"])
+    assert (done.returncode, commands) == (2, [])
+
+
+def test_the_cpu_time_of_a_test_includes_a_child_that_lives_on() -> None:
+    need_linux()
+    before = read_cpu_time(os.getpid())
+    busy = "import time\nwhile time.process_time() < 0.3: pass\nprint(flush=True); input()"
+    with subprocess.Popen([sys.executable, "-c", busy], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as child:
+        child.stdout.readline()
+        used = read_cpu_time(os.getpid()) - before
+        child.communicate(b"\n")
+    assert used > 0.25
 
 
 @pytest.mark.parametrize("first", ["lint", "test-expected"])
@@ -63,7 +94,7 @@ def test_ci_runs_every_stage_and_lists_all_that_failed(tmp_path: Path, first: st
     assert commands[-1] == "make test-integration"
     assert done.returncode != 0
     early = f"make {first}\n    planted in {first}\n"
-    assert f"made test\n\nFailed so far:\n{early}" in done.stdout
+    assert f"\nFailed so far:\n{early}made test\n" in done.stdout
     assert done.stdout.endswith(f"\nFailed:\n{early}make test-integration\n    planted in test-integration\n")
 
 
