@@ -6,6 +6,7 @@ from contextlib import contextmanager
 __version__ = "0.12.0"
 
 OUT_OF_MEMORY = "out of memory"
+DISK_FULL = "there is no room for the nodes' files"
 MORE_MEMORY = "use fewer nodes, or allow more memory"
 
 
@@ -51,6 +52,13 @@ class HarnessError(ElectionBenchError):
 
     For example, the launcher ended, or workers were killed.
     """
+
+
+class DiskFullError(HarnessError):
+    """The disk that holds the nodes' files is full. The argument is a path on it."""
+
+    def __str__(self) -> str:
+        return f"{DISK_FULL} at {self.args[0]}; free some space, or set TMPDIR to another disk"
 
 
 class AlgorithmError(ElectionBenchError):

@@ -19,7 +19,7 @@ from bench.trial.execution_record import (
 )
 from bench.trial.limits import BEYOND_LIMIT
 
-SCHEMA = 12
+SCHEMA = 13
 NEW_RULES_SCHEMA = 6  # of 0.5.0, which changed most times and counts
 # Prefixes of the error of a trial that the machine disturbed
 CLOCK_SET = "the clock of this machine was set"

@@ -34,6 +34,7 @@ from bench.trial.scenario import (
     Scenario,
     allows_recovery,
     check_ids,
+    check_program_size,
     find_algorithm,
     find_variant,
     trial_seed,
@@ -167,6 +168,8 @@ def refuse_model_check(options: VerifyOptions, node_classes: Mapping[str, type[N
     for name, node_class in node_classes.items():
         if not runs_asyncio(node_class):
             continue
+        with reading("--nodes"):
+            check_program_size(name, max(options.nodes, default=0))
         why = f"{name} is asyncio code, for which verify searches only timelines"
         if options.timelines == 0 and "timelines" in options.typed:
             raise BadInputError(f"--timelines: {why}; give at least 1")

@@ -135,6 +135,18 @@ def make_scratch_directory() -> str:
     return tempfile.mkdtemp(prefix="node-", dir=scratch)
 
 
+@contextmanager
+def removing_earlier_scratch() -> Iterator[None]:
+    """Remove the temporary directories that exist now, once the block has ended their use."""
+    scratch = os.environ.get(SCRATCH_VARIABLE, "")
+    earlier = os.listdir(scratch) if os.path.isdir(scratch) else []
+    yield
+    for name in earlier:
+        import shutil  # most runs need none
+
+        shutil.rmtree(os.path.join(scratch, name), ignore_errors=True)
+
+
 def exit_at_once(end: SystemExit) -> NoReturn:
     """Exit without Python's clean-up, which would wait forever for a pool that was killed.
 

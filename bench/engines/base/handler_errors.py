@@ -10,6 +10,7 @@ from bench.errors import (
     OUT_OF_MEMORY,
     AlgorithmError,
     BadInputError,
+    DiskFullError,
     HandlerTimeoutError,
     HarnessError,
     UnsupportedProgramError,
@@ -22,7 +23,8 @@ from bench.trial.resolve import runs_asyncio
 from bench.trial.scenario import Scenario
 
 HANDLER_ERRORS = (Exception, SystemExit, HandlerTimeoutError)  # all that a handler may do wrong
-FATAL_ERRORS = (HandlerTimeoutError, UnsupportedProgramError)  # every trial would have them
+# Every trial would have these
+FATAL_ERRORS = (HandlerTimeoutError, UnsupportedProgramError, DiskFullError)
 RAISED = re.compile(r" raised (\w+).*\(([^()]+, line \d+)\)$", re.DOTALL)
 NUMBER = re.compile(r"\d[\d,.]*")
 
@@ -39,10 +41,10 @@ def make_exception(
     happens to run.
     """
     text = format_handler_error(scenario, position, event, error)
+    if isinstance(error, MemoryError | DiskFullError):
+        return HarnessError(text)
     if isinstance(error, FATAL_ERRORS):
         return BadInputError(text)
-    if isinstance(error, MemoryError):
-        return HarnessError(text)
     return AlgorithmError(text)
 
 
@@ -50,7 +52,7 @@ def format_handler_error(
     scenario: Scenario, position: Position, event: str, error: BaseException
 ) -> str:
     """Describe an exception that an algorithm raised: at which node, event and line."""
-    if isinstance(error, LimitError):
+    if isinstance(error, LimitError | DiskFullError):
         return str(error)
     if isinstance(error, UnsupportedProgramError):
         return f"{scenario.algorithm}: {error}"

@@ -11,7 +11,7 @@ from bench.engines.processes.ipc.launcher_protocol import (
     Observation,
     Opened,
 )
-from bench.errors import BadInputError
+from bench.errors import DISK_FULL, BadInputError, HarnessError
 from bench.trial.execution_record import Execution, StopReason
 from bench.trial.failure_detector import Detector
 from bench.trial.faults.parser import Fault
@@ -67,7 +67,7 @@ def observe_undisturbed(first: Observation, again: Callable[[], Observation]) ->
     """Return a trial's observation, or that of a repetition if the `first` was disturbed.
 
     That is so if something outside the suite kills a node or suspends the run. A fatal error, such
-    as a handler that does not return, raises BadInputError, since every other trial would have it.
+    as a handler that does not return, is raised, since every other trial would have it.
     """
     observation = first
     for _ in range(MAX_ATTEMPTS - 1):
@@ -75,5 +75,6 @@ def observe_undisturbed(first: Observation, again: Callable[[], Observation]) ->
         if observation.stop == StopReason.KILLED and not would_recur:
             observation = again()
     if observation.stop == StopReason.FATAL:
-        raise BadInputError(observation.error)
+        kind = HarnessError if observation.error.startswith(DISK_FULL) else BadInputError
+        raise kind(observation.error)
     return observation

@@ -29,9 +29,7 @@ def rehearse_programs(settings: Settings) -> None:
                 latency=FAST_LINKS,
                 parameters=grid.parameters.get(name, {}),
             )
-            # The second election would read any state that the first has left behind
-            if has_any_leader(scenario):
-                _ = has_any_leader(scenario)
+            has_any_leader(scenario)
 
 
 def explain_slow_links(scenario: Scenario) -> str | None:

@@ -35,6 +35,7 @@ from bench.trial.faults.catalogue import FAULTS, MAX_FLAPS, MAX_PAUSES, list_for
 from bench.trial.guards.handler_timeout import LOOK_EVERY, LOOKS
 from bench.trial.network import measurements
 from bench.trial.network.graph_families import MAX_PAIRWISE_NODES
+from bench.trial.scenario import MAX_PROGRAM_NODES
 from bench.verify.model_check import MAX_MEMORY
 from bench.verify.options import MAX_VERIFIED_NODES
 from tests.helpers.commands import bench
@@ -47,6 +48,7 @@ LIMITS = (
     ("nodes in a simulation", MAX_SIMULATED_NODES, REFUSED),
     ("nodes of an algorithm for any graph", MAX_GRAPH_NODES, REFUSED),
     ("nodes of an algorithm that knows the diameter", MAX_DIAMETER_NODES, REFUSED),
+    ("nodes of an asyncio program", MAX_PROGRAM_NODES, REFUSED),
     ("nodes of an overlay", MAX_OVERLAY_NODES, REFUSED),
     ("nodes of a graph from a file or from Python", measurements.MAX_GRAPH_NODES, REFUSED),
     ("links of such a graph", measurements.MAX_GRAPH_LINKS, REFUSED),

@@ -21,10 +21,10 @@ from importlib.machinery import ExtensionFileLoader
 from types import ModuleType
 from typing import Any, ClassVar, Protocol, cast
 
-from bench.trial.aio.files import Files
 from bench.trial.aio.scheduler import Scheduler
 from bench.trial.guards.redirect_rngs import RedirectedRandom, end_redirection, redirect
-from bench.trial.loader.io_guard import IoGuard, find_guard, start_thread
+from bench.trial.loader.io_guard import IoGuard, find_guard
+from bench.trial.loader.stand_ins import STAND_INS, Attributes, silence_loguru, swap_attributes
 from bench.trial.loader.user_modules import UserModuleFinder, package_of
 
 # A program may take a clock that shows 0 for "never", so the machine has been up for a while
@@ -33,7 +33,6 @@ BOOT_TIME_S = 1_700_000_000.0  # what `time.time()` showed when the machine boot
 GLOBAL_RNGS = (random._inst,)
 LOG_VARIABLE = "ELECTION_BENCH_LOG"  # if it is set, what programs log is shown
 Variables = tuple[Any, ...]  # see `swap_variables`
-Attributes = dict[tuple[Any, str], Any]  # values by module or class, and name
 # Warnings are off as in a node process, so that a caller's filters do not change a program
 IGNORE_WARNINGS = ("ignore", None, Warning, None, 0)
 _one_at_a_time = threading.RLock()
@@ -44,7 +43,7 @@ class Owner(Protocol):
     """What a machine needs of its program."""
 
     host: str
-    files: Files
+    guard: IoGuard
     packages: frozenset[str]
 
     def sleep(self, seconds: float) -> None: ...
@@ -69,7 +68,8 @@ class Machine:
         self.loop = loop
         self.rng = rng
         self.packages = program.packages
-        self.guard = IoGuard(program.files.watch)
+        self.guard = program.guard
+        self.guard.log = self.log
         self.modules = dict[str, ModuleType]()
         self.shared = self.find_modules()
         self.variables: Variables = (
@@ -87,6 +87,14 @@ class Machine:
             logger.removeHandler(handler)
             handler.close()
 
+    def log(self, message: str, error: BaseException | None) -> None:
+        """Discard a line of the log, since all nodes of all trials would bury the results."""
+        if error is not None:
+            self.program.note_exception(error)
+        if os.environ.get(LOG_VARIABLE):
+            ms = (self.loop.seconds - UPTIME_S) * 1e3
+            print(f"{ms:10.3f} ms  {self.program.host}  {message}", file=sys.stderr)
+
     def find_modules(self) -> dict[str, ModuleType]:
         """Return the loaded modules of the `packages`, but for C code, which loads only once."""
         found = {}
@@ -102,6 +110,8 @@ class Machine:
         package = UserModuleFinder.packages.get(package_of(module))
         path = list(sys.path)
         try:
+            if "loguru" in self.packages:
+                silence_loguru()
             if package is not None:
                 package.run()
             return import_module(module)
@@ -124,9 +134,9 @@ class Machine:
         Machine.running = self
         self.guard.enter()
 
-    def __exit__(self, *_exception: object) -> None:
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
         try:
-            self.guard.leave()
+            self.guard.leave(error)
         finally:
             del Machine.running  # or it would keep the program beyond its trial
             self.leave_loop()
@@ -165,14 +175,6 @@ def swap_variables(new: Variables) -> Variables:
     """Set the variables of the standard library that each node has, and return the old values."""
     old = os.environ, sys.argv, warnings.filters, warnings.showwarning, random.Random
     os.environ, sys.argv, warnings.filters, warnings.showwarning, random.Random = new  # type: ignore[misc]
-    return old
-
-
-def swap_attributes(new: Attributes) -> Attributes:
-    """Set some attributes, and return their previous values."""
-    old = {place: getattr(*place) for place in new}
-    for (owner, name), value in new.items():
-        setattr(owner, name, value)
     return old
 
 
@@ -218,18 +220,14 @@ def sleep(machine: Machine, seconds: float) -> None:
 
 def sync(machine: Machine, _file: Any) -> None:
     """Take the time of the fault `write`, and not that of this disk."""
-    machine.program.files.has_written = True
+    machine.guard.disk.has_written = True
 
 
 def emit_log(machine: Machine, _handler: logging.Handler, record: logging.LogRecord) -> None:
-    """Discard a line of the log, since all nodes of all trials would bury the results."""
-    program = machine.program
     _, error, _ = record.exc_info or (None, None, None)
-    if error is not None and record.levelno >= logging.ERROR:
-        program.note_exception(error)
-    if os.environ.get(LOG_VARIABLE):
-        ms = (machine.loop.seconds - UPTIME_S) * 1e3
-        print(f"{ms:10.3f} ms  {program.host}  {record.getMessage()}", file=sys.stderr)
+    # A message may fail to format, which only matters if it is shown
+    message = record.getMessage() if os.environ.get(LOG_VARIABLE) else ""
+    machine.log(message, error if record.levelno >= logging.ERROR else None)
 
 
 REAL_HANDLE = logging.Handler.handle
@@ -291,5 +289,5 @@ REPLACED: Attributes = {
     **replace_in(logging.Handler, handle=handle_log),
     **replace_in(logging.StreamHandler, emit=emit_log),
     **replace_in(logging.Logger, addHandler=add_log_handler),
-    (threading.Thread, "start"): start_thread,
+    **STAND_INS,
 }

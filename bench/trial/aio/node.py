@@ -17,7 +17,6 @@ from algorithms.parameter import declared_properties
 from algorithms.theorem import PulseInSeconds
 from bench.errors import LoadError
 from bench.trial.aio.adapter import AsyncioNode, as_tuple
-from bench.trial.aio.files import make_uses, release_files
 from bench.trial.aio.packets import Kinds
 from bench.trial.aio.program import Description, Disk, Program
 from bench.trial.aio.teardown import collect_programs
@@ -25,10 +24,12 @@ from bench.trial.guards.detect_nondeterminism import is_hashable_function
 from bench.trial.guards.reachable_values import list_reachable
 from bench.trial.loader.given_class import set_constants
 from bench.trial.loader.import_graph import OURS
+from bench.trial.loader.io_guard import program_packages
+from bench.trial.loader.node_disk import release_files
 from bench.trial.loader.origin import Origin, origins
 from bench.trial.loader.user_classes import find_modules
 from bench.trial.loader.user_code import find_names
-from bench.trial.loader.user_modules import package_of
+from bench.trial.loader.user_modules import UserModuleFinder, package_of
 
 EXAMPLES = {
     "heartbeat_s": "heartbeat_s = 0.05",
@@ -53,7 +54,10 @@ class ProgramHost(Node):
 
     def init(self) -> None:
         self.term = 0
-        self._program = Program(self, self._description)
+        self._load_program()
+
+    def _load_program(self, disk_root: str = "") -> None:
+        self._program = Program(self, self._description, disk_root)
         _running.add(self._program)
 
     def on_start(self) -> None:
@@ -62,9 +66,12 @@ class ProgramHost(Node):
     def on_recover(self, record: Message | None) -> None:
         if isinstance(record, Disk):
             # A simulated crash cannot close the program's files, since that would run its code
-            if any(it.files.directory == record.path for it in _running):
+            if any(it.disk.root == record.path for it in _running):
                 release_files(record.path)
-            self._program.files.directory = record.path
+            if self._program.disk.root:  # its import has used `tempfile`, and got a new disk
+                self._release_program()
+                self._load_program(record.path)
+            self._program.disk.root = record.path
         self._program.start()
 
     def on_timeout(self, name: str) -> None:
@@ -101,8 +108,9 @@ def describe_class(adapter: type[AsyncioNode], origin: Origin | None) -> dict[st
         packages.update(map(package_of, find_modules(origin)))
     parameters = {name: in_seconds(it) for name, it in adapter.parameters.items()}
     own = frozenset(packages - OURS)
+    program_packages.update(own.intersection(UserModuleFinder.packages))
     notes = tuple(islice(describe_real_clocks(adapter), 1))
-    description = Description(adapter, kinds, own, make_uses(), partial(set_given, origin), notes)
+    description = Description(adapter, kinds, own, partial(set_given, origin), notes)
     return {
         "__module__": __name__,
         "__doc__": adapter.__doc__,

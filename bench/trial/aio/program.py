@@ -1,8 +1,9 @@
 """Run one incarnation of a program: turn its node's events into steps, and steps into effects."""
 
 import asyncio
-from collections import defaultdict, deque
+from collections import deque
 from collections.abc import Callable
+from functools import partial
 from operator import attrgetter
 from random import Random
 from typing import Any, NamedTuple
@@ -13,7 +14,6 @@ from algorithms.effects import MAX_NOTES, NOTE_SEPARATOR, STATUS_TIMER, Note
 from algorithms.model import Id, Message, Node, Send
 from algorithms.parameter import declared_properties
 from bench.trial.aio.adapter import AsyncioNode, as_tuple
-from bench.trial.aio.files import Files, Use
 from bench.trial.aio.machine import UPTIME_S, Machine, restore_functions
 from bench.trial.aio.network import EventLoop
 from bench.trial.aio.packets import (
@@ -27,7 +27,10 @@ from bench.trial.aio.scheduler import LATENESS_S
 from bench.trial.aio.sockets import name_host
 from bench.trial.aio.status import Status, StatusReader, report_status
 from bench.trial.aio.teardown import shut_down
+from bench.trial.loader.io_guard import IoGuard
+from bench.trial.loader.node_disk import DIRECTORY
 from bench.trial.loader.tracebacks import find_user_line, name_error
+from bench.trial.loader.user_modules import package_of
 
 SLEEP_TIMER = "time.sleep"
 POLLS_PER_HEARTBEAT = 10  # of the holder of a lease, whose status changes without an event
@@ -59,7 +62,6 @@ class Description(NamedTuple):
     adapter: type[AsyncioNode]
     kinds: Kinds
     packages: frozenset[str]  # see `Machine`
-    file_uses: defaultdict[str, Use]  # see `Files`
     prepare: Callable[[type], None]  # is called with each node's instance of the adapter's class
     notes: tuple[str, ...]  # for every trial
 
@@ -77,7 +79,7 @@ class Program:
         status: the last one; None before the first.
     """
 
-    def __init__(self, node: Node, description: Description) -> None:
+    def __init__(self, node: Node, description: Description, disk_root: str = "") -> None:
         self.node = node
         self.delta_s = node.view.clock.delta_ns / 1e9
         self.kinds = description.kinds
@@ -86,7 +88,9 @@ class Program:
         self.hosts = {number: host for host, number in self.ids.items()}
         self.host = self.hosts[node.id]
         self.peers = [host for host in self.ids if host != self.host]
-        self.files = Files(description.file_uses)
+        self.guard = IoGuard(package_of(description.adapter.__module__))
+        self.disk = self.guard.disk
+        self.disk.root = disk_root
         self.lateness_s = Random(f"{node.view.seed}/lateness").uniform(*LATENESS_S)
         self.awake_s = 0.0
         self.outputs = deque[Output]()
@@ -108,6 +112,9 @@ class Program:
                 module = self.machine.load(description.adapter.__module__)
                 self.adapter_class = attrgetter(description.adapter.__qualname__)(module)
                 description.prepare(self.adapter_class)
+        except BaseException:
+            self.disk.remove()
+            raise
         finally:
             restore_functions()  # no `end` follows a failed import
 
@@ -126,8 +133,9 @@ class Program:
         node = self.node
         names = (*node.parameters, *declared_properties(type(node)))
         values = {name: getattr(node, name) for name in names}
+        open_directory = partial(self.guard.open_disk, DIRECTORY)
         self.adapter: AsyncioNode = self.adapter_class(
-            node.view, self.host, list(self.peers), self.files.open_directory, **values
+            node.view, self.host, list(self.peers), open_directory, **values
         )
         self.started_s = self.loop.seconds
         self.main = self.loop.create_task(self.adapter.main())
@@ -149,7 +157,7 @@ class Program:
     def end(self) -> None:
         """Release all that the program holds, when the trial is over."""
         shut_down(self.machine, self.loop)
-        self.files.remove_directory()
+        self.disk.remove()
         self.node.effects.clear()
 
     def step(self, event: Callable[..., None], *arguments: Any) -> None:
@@ -209,8 +217,8 @@ class Program:
 
     def collect_outputs(self) -> None:
         """Queue what the program has done."""
-        has_written = self.files.has_written and bool(self.files.directory)
-        self.files.has_written = False
+        has_written = self.disk.has_written and bool(self.disk.root)
+        self.disk.has_written = False
         status = self.ask_status()
         if status is None or status == self.status:
             status = None
@@ -232,7 +240,7 @@ class Program:
             last_status = due[-1].status or last_status
         for output in due:
             if output.has_written:
-                node.save(Disk(self.files.directory))
+                node.save(Disk(self.disk.root))
             if last_status and output.status is last_status:
                 report_status(node, last_status)
             node.effects += output.sends
@@ -279,6 +287,7 @@ class Program:
         return self.kinds.classify(self.adapter.kind(data), answered, self.note)
 
     def note_exception(self, error: BaseException) -> None:
+        self.guard.check_room(error)
         if self.main is None or not self.main.done() or error is not self.main._exception:
             self.note(f"a task {describe_raised(find_first_cause(error))}")
 

@@ -16,7 +16,7 @@ from contextlib import contextmanager, redirect_stderr, redirect_stdout, suppres
 from bench.trial.aio.machine import Machine, restore_functions
 from bench.trial.aio.network import EventLoop
 from bench.trial.aio.scheduler import UNCATCHABLE
-from bench.trial.loader.io_guard import RefusedCallError
+from bench.trial.loader.io_guard import IoGuard, RefusedCallError
 
 MAX_CANCELLATIONS = 10  # of a task; it may catch them
 
@@ -46,8 +46,14 @@ def collect_programs() -> None:
     """Collect the programs that were shut down, and hide what they say of unclosed resources."""
     # A simulation turns the collector off, so all of its objects are in the youngest generation
     generation = 2 if gc.isenabled() else 0
+    guard = IoGuard()  # for their finalizers
+    guard.is_sealed = True
     with discarding_output(), warnings.catch_warnings(action="ignore"):
-        gc.collect(generation)
+        guard.enter()
+        try:
+            gc.collect(generation)
+        finally:
+            guard.leave()
 
 
 @contextmanager

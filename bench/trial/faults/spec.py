@@ -297,15 +297,10 @@ class FaultSpec:
         return sum(len(_list_named(action)) or 1 for action in self.actions if _disables(action))
 
     @cached_property
-    def lasting_strikes(self) -> set[str]:
-        """Return what its strikes without an end do, such as `pause`."""
-        strikes = [part.parameters for part in self.parts if part.name == "strike"]
-        return {given[""] for given in strikes if "for" not in given}
-
-    @property
     def never_resumes(self) -> bool:
         """Return whether it pauses a node without an end."""
-        return "pause" in self.lasting_strikes
+        strikes = [part.parameters for part in self.parts if part.name == "strike"]
+        return any(given[""] == "pause" and "for" not in given for given in strikes)
 
 
 @cache

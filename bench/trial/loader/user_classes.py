@@ -15,8 +15,8 @@ from msgspec.structs import replace
 from algorithms.model import Node
 from algorithms.parameter import collect_assigned
 from bench._support.text_files import check_exists, explain_unreadable, read_text
-from bench.errors import LoadError, UnsupportedProgramError
-from bench.trial.loader.import_graph import INIT
+from bench.errors import DiskFullError, LoadError, UnsupportedProgramError
+from bench.trial.loader.import_graph import INIT, OURS, read_imports
 from bench.trial.loader.infer_class_name import has_directory, split_name
 from bench.trial.loader.origin import (
     Origin,
@@ -27,6 +27,7 @@ from bench.trial.loader.origin import (
     locate,
     make_origin,
     origins,
+    read_content,
     resolve_folder,
     trace_imports,
 )
@@ -136,9 +137,9 @@ def load_class(name: str) -> type:
     if given is None and (has_directory(place) or place.endswith(".py")):
         check_file(place)
     try:
-        with guard_adapter(name):
+        with guard_adapter(name, given):
             module = load_copy(given) if given else load_module(name)
-    except KeyboardInterrupt:
+    except (KeyboardInterrupt, DiskFullError):
         raise
     except BaseException as error:
         raise LoadError(explain_failure(name, unfit, error)) from None
@@ -161,17 +162,27 @@ def load_class(name: str) -> type:
     raise LoadError(f"{place} has no class {attribute!r}{hint}")
 
 
-def guard_adapter(name: str) -> AbstractContextManager[None]:
-    """Return the context in which to load a class: without real I/O, if it may be an `AsyncioNode`.
-
-    Only the text of its file can tell that before its imports have run.
-    """
-    file = None if is_built_in(name) else find_file(name)
-    if file is None or b"AsyncioNode" not in file.read_bytes():
+def guard_adapter(name: str, given: Origin | None) -> AbstractContextManager[None]:
+    """Return the context in which to load a class: without real I/O, if it may be an adapter."""
+    origin = None if is_built_in(name) else given or locate(name)
+    if origin is None or not may_hold_adapter(origin.files):
         return nullcontext()
-    from bench.trial.loader.io_guard import guarding_import  # most runs need none
+    from bench.trial.loader.stand_ins import guarding_import  # most runs need none
 
-    return guarding_import()
+    return guarding_import(package_of(get_place(name)))
+
+
+def may_hold_adapter(files: list[Path]) -> bool:
+    """Return whether the files of a class may define an `AsyncioNode`, without running them.
+
+    If they import no class from the suite, the base is in a file that only an import can find.
+    """
+    if any(b"AsyncioNode" in read_content(file) for file in files):
+        return True
+    imports = [it.words for file in files for it in read_imports(file) if not it.level]
+    from_suite = [words for words in imports if words[0] in OURS]
+    # Functions, such as `replace` and `number`, are lower case
+    return all(len(words) > 1 and words[-1].islower() for words in from_suite)
 
 
 def apply_assignments(kind: type, name: str) -> None:

@@ -20,7 +20,7 @@ from bench._support.import_path import add_folder
 from bench._support.own_packages import import_ours
 from bench._support.text_files import decode_text
 from bench.trial.loader.import_graph import INIT, ImportGraph, provides
-from bench.trial.loader.origin import Origin, make_origin
+from bench.trial.loader.origin import Origin, hash_content, make_origin
 
 
 def package_of(module: str) -> str:
@@ -104,7 +104,8 @@ class UserPackage:
         self.file = Path(origin.file).absolute()
         self.root = Path(origin.root).absolute()
         self.folders = list(map(str, folders))
-        self.name = escape_dots(f"{self.file}:{origin.class_name}")
+        # Pickle writes it into messages, so it has no path, and the same length for all algorithms
+        self.name = f"_{hash_content(os.fsencode(origin.name))[:8]}"
         self.path_before: Counter[str] | None = None  # `sys.path`, while the file is loading
         self.typed_path = origin.file
         self.code = dict[str, CodeType]()  # by module; each asyncio node runs it again
@@ -173,14 +174,9 @@ class UserPackage:
         return make_origin(self.origin.name, graph)
 
 
-def escape_dots(name: str) -> str:
-    """Make a path usable as the name of a module, in which a dot would lead to another package."""
-    return name.replace(".", ",")
-
-
 def load_child(parent: ModuleType, child: str, path: str) -> ModuleType:
     """Load a module of a package, unless that has done so. A missing `__init__.py` is empty."""
-    name = f"{parent.__name__}.{escape_dots(child)}"
+    name = f"{parent.__name__}.{child.replace('.', ',')}"  # a dot would lead to another package
     if name in sys.modules:
         return sys.modules[name]
     if os.path.exists(path):

@@ -4,7 +4,7 @@ from bench.trial.corrections import LATEST
 from bench.trial.row import SCHEMA
 from tests import ROOT
 
-RELEASES = {12: "0.12.0"}  # the first that writes today's schema
+RELEASES = {13: "0.13.0"}  # the first that writes today's schema
 
 
 def test_the_release_of_todays_schema_has_a_row_for_each_correction() -> None:

@@ -164,7 +164,7 @@ def test_no_directory_remains_after_a_kill(tmp_path, engine):
     command = [BIN / "election-bench", *RUN, "-a", VOTE, "-e", engine, "-f", "none:for=1h"]
     with subprocess.Popen(command, cwd=tmp_path, env=os.environ | {"TMPDIR": str(scratch)}) as process:
         try:
-            wait_until(lambda: any(scratch.glob("*/node-*/vote")))
+            wait_until(lambda: any(scratch.glob("*/node-*/data/vote")))
         finally:
             process.send_signal(signal.SIGKILL)
     wait_until(lambda: not any(scratch.iterdir()))

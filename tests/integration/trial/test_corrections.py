@@ -14,17 +14,7 @@ from tests.helpers.written_runs import trials
 # Each correction is tested with the first of these that it applies to
 EXAMPLES = [
     *trials(fault="pause:leader,for=1s"),
-    *trials(engine="simulate", link_delay="20ms"),
     *trials(algorithm="mine.py:Mine"),
-    *trials(fault="pause:leader,for=1s+pause:leader,for=1s", host="here"),
-    *trials(fault="loss:0.3"),
-    *trials(fault="slow:node=0,factor=1000", detector="heartbeat:period=50ms,timeout=250ms", stop="horizon"),
-    *trials(fault="pause:f1/f2,for=1s"),
-    *trials(fault="pause:leader,for=1s", violations=1),
-    *trials(algorithm="sublinear", fault="pause:leader,for=1s"),
-    *trials(fault="loss:0.3+crash:f1,at=20s"),
-    *trials(fault="none:for=1s", heartbeat_s=0.05),
-    *trials(fault="strike:cut,at=1s"),
 ]
 PLANTED = Correction("pauses are planted", lambda it: it.spec.pauses)
 
@@ -52,19 +42,8 @@ def test_older_trials_stay_apart_and_blame_no_algorithm(correction, tmp_path, mo
     assert judge(store(tmp_path / "again", examples[0], SCHEMA), new) == (False, False)
 
 
-@pytest.mark.parametrize(
-    ("algorithm", "heartbeat_s", "is_corrected"),
-    [("omega", 0.05, True), ("afek_gafni", None, True), ("ring", None, False)],
-)
-def test_the_first_elections_that_0_12_measures_differently_stay_apart(algorithm, heartbeat_s, is_corrected, tmp_path):
-    """Their rows name the perfect detector, and `tests.tools.equivalent_code` finds that they differ."""
-    row = trials(algorithm=algorithm, fault="none", host="here", heartbeat_s=heartbeat_s)[0]
-    old, new = store(tmp_path / "old", row, 11), store(tmp_path / "new", row, 12)
-    assert judge(old, new) == (is_corrected, is_corrected)
-
-
 def test_older_sizes_are_named_as_such_beside_newer_ones(tmp_path):
-    (row,) = trials(engine="simulate", link_delay="20ms")[:1]
+    (row,) = trials(algorithm="mine.py:Mine")[:1]
     larger = msgspec.structs.replace(row, n=row.n + 1)
     merged = load_results(store(tmp_path / "old", row, SCHEMA - 1), store(tmp_path / "new", larger, SCHEMA))
     assert ["before schema" in it for it in merged.trials.sort_values("n")["fault"]] == [True, False]

@@ -8,6 +8,7 @@ from collections.abc import Collection
 from msgspec import UNSET
 
 from algorithms.model import Position
+from bench._support.host.guard import removing_earlier_scratch
 from bench._support.host.stalls import MACHINE_OVERLOADED, describe_stall
 from bench.engines.base.fault_injector import FaultInjector, InteractiveInput
 from bench.engines.processes.control.nodes import (
@@ -87,7 +88,8 @@ class TrialRunner:
 
     def execute(self, user: InteractiveInput | None) -> StopReason:
         """Run the trial and return its stop reason, or raise TrialAbortedError."""
-        self.nodes.load(self.scenario)
+        with removing_earlier_scratch():  # a node that was killed has left its disk behind
+            self.nodes.load(self.scenario)
         stop = self.end(self.injector.run(user))
         # At the horizon a paused node stays paused, since all that it did now would be in the row
         if stop in COMPLETE:

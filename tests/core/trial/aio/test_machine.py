@@ -13,7 +13,6 @@ import warnings
 import pytest
 from msgspec.structs import asdict
 
-from bench.errors import BadInputError
 from bench.trial.aio.sockets import name_host
 from tests.helpers.asyncio_programs import BALLOT, VOTE, seen, simulate, watch, write_program
 
@@ -245,29 +244,6 @@ def test_each_node_has_its_own_environment_and_arguments(tmp_path):
     """
     assert sorted(watch(tmp_path, body)) == [(1, 10, True), (2, 10, True)]
     assert "ADDRESS" not in os.environ
-
-
-def test_state_outside_the_directory_is_refused_but_no_configuration_log_or_temporary_file(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("tempfile.tempdir", None)  # so that it probes for a writable directory
-    (tmp_path / "configuration").write_text("a")
-    body = """
-    async def main(self):
-        import pathlib, tempfile
-
-        tempfile.NamedTemporaryFile().close()
-        with open("configuration") as configuration, open("log", "a") as log, tempfile.TemporaryDirectory() as own:
-            log.write(configuration.read())
-            pathlib.Path(own, "new").write_text("b")
-            self.see(pathlib.Path(own, "new").read_text())
-            if self.keeps_state and os.path.exists("state"):
-                open("state").close()
-            os.replace(pathlib.Path(own, "new"), "state")
-
-    keeps_state = """
-    assert len(watch(tmp_path, f"{body}False")) == 2
-    with pytest.raises(BadInputError, match=r"reads and writes state \(.*self\.directory"):
-        watch(tmp_path, f"{body}True")
 
 
 def test_a_log_is_shown_only_on_request_and_a_logged_exception_is_noted(tmp_path, capsys, monkeypatch):
