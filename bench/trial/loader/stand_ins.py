@@ -21,7 +21,7 @@ from typing import Any
 
 from bench.trial.loader.file_changes import File, make_change
 from bench.trial.loader.io_guard import IoGuard, find_guard, refuse
-from bench.trial.loader.node_disk import TEMPORARY
+from bench.trial.loader.node_disk import TEMPORARY, NodeDisk
 
 Function = Callable[..., Any]
 Attributes = dict[tuple[object, str], Any]  # values by module or class, and name
@@ -39,8 +39,14 @@ def guarding_import(package: str) -> Iterator[None]:
     finally:
         swap_attributes(real_functions)
         if guard.disk.root:
-            atexit.register(guard.disk.remove)
+            atexit.register(remove_at_exit, guard.disk)
         guard.leave(sys.exception())
+
+
+def remove_at_exit(disk: NodeDisk) -> None:
+    """Remove the disk of a first import, and silence the finalizers that then miss their files."""
+    disk.remove()
+    sys.unraisablehook = lambda _: None
 
 
 def swap_attributes(new: Attributes) -> Attributes:

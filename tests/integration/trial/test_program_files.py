@@ -222,14 +222,15 @@ def test_finalizers_and_exit_handlers_delete_nothing(tmp_path, service):
 
     lock = Lock()
     atexit.register(shutil.rmtree, "spool")
-    scratch = tempfile.mkdtemp()
+    scratch = tempfile.mkdtemp(), tempfile.NamedTemporaryFile()
     """
     (tmp_path / "changer.py").write_text(CHANGER.replace("exec(", "pass  # ") + dedent(tail))
     temporary = tmp_path / "temporary"
     temporary.mkdir()
     command = [BIN / "election-bench", "run", "-a", "../changer.py", "-n", "2", "-t", "1", "-f", "none"]
     command += ["-e", "simulate", "--no-report", "-o", "../run"]
-    subprocess.run(command, env=os.environ | {"TMPDIR": str(temporary)}, capture_output=True, check=True)
+    done = subprocess.run(command, env=os.environ | {"TMPDIR": str(temporary)}, capture_output=True, check=True)
+    assert b"Traceback" not in done.stderr
     assert list(temporary.iterdir()) == []
 
 
