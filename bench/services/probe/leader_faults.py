@@ -331,12 +331,14 @@ def start_backends(  # noqa: PLR0913 (what to start, for whom, and how)
     """
     environment = {TRIAL_VARIABLE: str(folder), **program.environment}
     hidden = []
+    # Backends of one kind share a password, since one variable holds it
+    systems = {service: get_backend(service)({}) for service in through.values() if service}
     for name, service in through.items():
         if service:
-            system = get_backend(service)
+            system = systems[service]
             joined = network if system.servers > 1 else None
             count = 1 if few and system.alone else system.servers
-            servers = Servers(system({}), count, folder, joined)
+            servers = Servers(system, count, folder, joined)
             services.append(servers)
             servers.wait_for_leader()
             environment |= backend_variables(name, servers.system, servers.all[0], servers.url)

@@ -1,6 +1,7 @@
 """On a shared loopback, servers that can run code need a secret, which their clients get and no result holds."""
 
 import json
+import os
 import shlex
 import ssl
 import subprocess
@@ -24,6 +25,8 @@ from bench.services.adapters.servers.redis_sentinel import RedisSentinel
 from bench.services.catalogue import format_missing
 from bench.services.infra.process_groups import Servers
 from bench.services.model import Server, System, talk
+from bench.services.probe.leader_faults import start_backends
+from bench.services.workload.program_spec import Program
 from tests import ROOT
 from tests.helpers.commands import bench, run_command
 from tests.helpers.example_programs import end
@@ -101,6 +104,18 @@ def test_redis_needs_the_password(system: type[Redis], n: int, ports: list[int])
         url = servers.system.url.format(f"127.0.0.1:{servers.all[0].ports[0]}")
         assert subprocess.check_output(["redis-cli", "-u", url, "ping"]) == b"PONG\n"
         check_hidden(servers)
+
+
+def test_two_servers_of_redis_take_the_password_of_the_one_variable(tmp_path: Path) -> None:
+    need_system("redis-lock")
+    ping = "redis-cli -p $ONE ping | grep PONG && redis-cli -p $TWO ping | grep PONG"
+    program = Program(command=["true"], prepare=ping, environment={"PATH": os.environ["PATH"]})
+    started: list[Servers] = []
+    try:
+        start_backends(program, {"HOST:ONE": "redis", "HOST:TWO": "redis"}, tmp_path, started)
+    finally:
+        for servers in started:
+            end(servers)
 
 
 # In a process of its own, because importing PySyncObj breaks psutil
