@@ -17,6 +17,7 @@ from bench.trial.format_names_and_units import fault_title
 from bench.trial.row import SystemTrial, Trial
 from tests.helpers.fake_runs import make_trial, row_of, write_run
 from tests.helpers.fake_system_runs import HANG, recipe, results_of, systems, timed
+from tests.helpers.nightly import parametrize
 from tests.helpers.written_runs import run_of, system_trials
 
 ALONE = "partition:leader-alone,for=800ms"
@@ -165,13 +166,13 @@ def test_the_page_shows_real_systems(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("no_figures")
-@pytest.mark.parametrize(
+@parametrize(
     ("columns", "has_lock"),
-    [
+    [({"algorithm": "lock.toml", "schema": 11, "requests": 4, "idle_requests_s": 0.0}, True)],
+    nightly=[
         ({"algorithm": "etcd"}, False),
         ({"algorithm": "peers.toml"}, False),
         ({"algorithm": "peers.toml", "schema": 11, "requests": 0, "idle_requests_s": 0.0}, False),
-        ({"algorithm": "lock.toml", "schema": 11, "requests": 4, "idle_requests_s": 0.0}, True),
     ],
 )
 def test_only_a_run_with_a_lock_has_requests_and_advice_on_locks(tmp_path: Path, columns: dict, has_lock: bool) -> None:

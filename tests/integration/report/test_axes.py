@@ -173,6 +173,7 @@ def test_a_random_grid_has_all_its_axes_and_no_other(tmp_path, seed):
         check_values(results, name)
 
 
+@pytest.mark.nightly
 def test_a_planted_error_in_the_plot_is_found(results, monkeypatch):
     check_values(results, "loss")
     monkeypatch.setattr(panel, "_scale", lambda point: (point.cell.high,) * 3)
@@ -209,6 +210,7 @@ def test_timeouts_in_delta_and_in_ms_share_an_axis_and_a_follower_starts_no_curv
     assert [list(line.get_xdata()) for line in labelled(axes)] == [[50, 100]] * 3
 
 
+@pytest.mark.nightly
 def test_each_case_of_the_ids_has_its_theorem(tmp_path):
     options = {"algorithms": "chang_roberts", "nodes": "4,8", "faults": "none", "engine": "simulate"}
     run = api.run(profile="pipes", **options, ids="worst,random,best", trials=5, out=tmp_path / "run")
@@ -239,6 +241,7 @@ def test_a_setting_of_real_systems_is_an_axis_in_its_own_unit():
     assert "perfect detector" not in frame.attrs["caption"]
 
 
+@pytest.mark.nightly
 def test_ticks_do_not_run_together(tmp_path):
     rows = [make_trial(k, fault=f"loss:{k}%") for k in range(1, 31)]
     (axes,) = api.draw(read(tmp_path / "run", rows), "messages_by_loss").axes

@@ -11,6 +11,7 @@ from bench.report.export import _plot
 from bench.report.table.query import Question, query
 from tests.helpers.commands import bench
 from tests.helpers.fake_runs import lossy, read
+from tests.helpers.nightly import parametrize
 from tests.helpers.written_runs import FAILED, SIMULATED, run_of, served, trials
 
 TIMEOUTS = (50, 100, 150, 300, 600, 1000)
@@ -49,12 +50,12 @@ def test_the_summary_has_the_median_downtime_of_all_trials(run):
     assert run.summary["downtime"].tolist() == pytest.approx([0.1005, 0.0205])
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("measure", "options", "words"),
-    [
+    [("elected", {"kind": "cdf"}, "has no distribution")],
+    nightly=[
         (lambda trials: trials.algorithm, {}, "a number for each trial"),
         ("elected", {"statistic": "p99"}, "has no distribution"),
-        ("elected", {"kind": "cdf"}, "has no distribution"),
         ("downtime", {"kind": "violin"}, "choose line or cdf"),
     ],
 )
@@ -96,6 +97,7 @@ def test_a_curve_stays_below_one_by_the_trials_that_failed(run, measure, last):
     assert raft.get_xdata()[-2] == pytest.approx(last)
 
 
+@pytest.mark.nightly
 def test_a_cell_in_which_most_trials_failed_has_a_curve_and_its_split_brain_counts(tmp_path):
     failed = {"overlap_s": 0.004, "serves_at_end": False, **FAILED}
     run = run_of(tmp_path / "run", trials(count=3, **served(0.1)), trials(count=7, **served(0.1) | failed))
@@ -118,6 +120,7 @@ def test_a_percentile_beside_the_median_has_a_label_of_its_own(tmp_path):
     assert axes.get_legend_handles_labels()[1] == ["Bully", "Bully, p90"]
 
 
+@pytest.mark.nightly
 def test_without_a_measure_a_sweep_of_the_loss_takes_one_that_has_a_distribution(tmp_path):
     assert api.plot(read(tmp_path / "run", lossy()), kind="cdf", ax=new_axes()).get_xlabel() == "latency (ms)"
 

@@ -13,16 +13,17 @@ from bench.report.data.measures import DOWNTIME, FAILOVER
 from bench.report.plots.filters import median_trials
 from bench.report.table.sections import list_sections
 from tests.helpers.crash_trials import CRASH, LEADERLESS, crashes
+from tests.helpers.nightly import parametrize
 from tests.helpers.written_runs import SIMULATED, run_of, trials
 
 PROFILE = {"profile": "default", "engine": "simulate", "nodes": 5}
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("log", "lacks_majority"),
-    [
+    [("c: crash 0; c: crash 1", True)],
+    nightly=[
         ("c: crash 0", False),
-        ("c: crash 0; c: crash 1", True),
         ("c: crash 0; c: recover 0; c: crash 1", False),
         ("c: crash 0; c: crash 1; c: recover 0", True),
     ],
@@ -44,7 +45,7 @@ def test_a_run_with_older_rows_shows_the_failover_time(tmp_path, newer):
 FAST, SLOW = np.linspace(0.2, 0.21, 9).tolist(), np.linspace(0.7, 0.71, 9).tolist()
 
 
-@pytest.mark.parametrize("has_downtime", [True, False])
+@parametrize("has_downtime", [True], nightly=[False])
 def test_compare_shows_the_time_that_both_runs_have(tmp_path, has_downtime):
     old = crashes(downtimes=FAST) if has_downtime else trials(count=9, **CRASH)
     comparison = compare_results(run_of(tmp_path / "a", old), run_of(tmp_path / "b", crashes(downtimes=SLOW)))
@@ -54,6 +55,7 @@ def test_compare_shows_the_time_that_both_runs_have(tmp_path, has_downtime):
     assert comparison.untimed == 0
 
 
+@pytest.mark.nightly
 def test_compare_finds_a_run_without_leaders_slower(tmp_path):
     before, after = (
         run_of(tmp_path / "a", crashes(downtimes=FAST)),
@@ -63,12 +65,14 @@ def test_compare_finds_a_run_without_leaders_slower(tmp_path):
     assert (change.verdict, change.after) == ("slower", math.inf)
 
 
+@pytest.mark.nightly
 def test_compare_misses_no_time_if_only_one_run_has_a_failover(tmp_path):
     stays = crashes(downtimes=[0.0] * 9, fault="partition:majority", failover_s=None)
     deposed = crashes(downtimes=SLOW, fault="partition:majority")
     assert compare_results(run_of(tmp_path / "a", stays), run_of(tmp_path / "b", deposed)).untimed == 0
 
 
+@pytest.mark.nightly
 def test_downtime_includes_the_election_that_an_old_leader_forces(tmp_path):
     options = {"algorithms": "raft", "faults": "partition:leader-alone,for=1s", "param": "raft.pre_vote=off,on"}
     run = eb.run(**PROFILE | options, trials=9, out=tmp_path / "run")
@@ -77,7 +81,7 @@ def test_downtime_includes_the_election_that_an_old_leader_forces(tmp_path):
     assert "timeout 250 to 500 ms, quorum window 125 ms" in eb.table(run, "downtime").attrs["caption"]
 
 
-@pytest.mark.parametrize(("options", "delta_s"), [({}, 0.15), ({"delta": "40ms"}, 0.04), ({"latency": "30ms"}, 0.05)])
+@parametrize(("options", "delta_s"), [({}, 0.15)], nightly=[({"delta": "40ms"}, 0.04), ({"latency": "30ms"}, 0.05)])
 def test_the_delta_of_a_profile_follows_slow_links(tmp_path, options, delta_s):
     usual = PROFILE | {"algorithms": "bully", "faults": "none", "trials": 1, "latency": "100ms"}
     (row,) = eb.run(**usual | options, out=tmp_path / "run").trials.itertuples()

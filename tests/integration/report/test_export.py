@@ -81,6 +81,7 @@ def test_the_exports_compile_and_fit_a_column(folder):
     assert "Overfull" not in done.stdout
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("size", [(), ("--size", "6x4")])
 def test_the_caption_of_a_plot_leaves_out_the_panels_that_it_does_not_draw(tmp_path, size):
     lossy_ring = trials("ring", n=5, fault="loss:0.2", **FAILED_TRIAL)
@@ -91,6 +92,7 @@ def test_the_caption_of_a_plot_leaves_out_the_panels_that_it_does_not_draw(tmp_p
     assert "Ring 1 of 1" in succeed("report", str(tmp_path / "run"), f"--export={tmp_path}/a.md", *choice).stdout
 
 
+@pytest.mark.nightly
 def test_the_detector_that_a_fault_implies_gives_no_panel_but_one_that_is_swept_does(tmp_path):
     options = {"engine": "simulate", "algorithms": "raft,bully", "nodes": 3, "trials": 1, "profile": "default"}
 

@@ -64,7 +64,6 @@ def town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Results]:
         (folder / name(lie).partition(":")[0]).write_text(text)
     with pytest.MonkeyPatch.context() as patch:
         patch.chdir(folder)
-        patch.setattr("bench.engines.simulate.engine.should_run_inline", lambda _: True)  # workers take longer
         draw_only(patch, "messages_by_n")
         code, said = run("run", "-a", ",".join(map(name, LIES)), *GRID, "-f", "none,leader-crash", "-o", "all")
         assert code == 1, said
@@ -147,6 +146,7 @@ def test_no_place_accuses_the_honest(town: Results, place: Callable[[Results, st
     assert not re.search(ALARMS[place], place(town, "Honest"))
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("town")
 def test_regress_fails() -> None:
     code, said = run("regress", "-a", name("SendsTwice"), "-x", "-q")

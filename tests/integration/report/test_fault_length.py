@@ -8,6 +8,7 @@ from bench.report.export import export
 from bench.report.table.overview import make_overview
 from bench.report.table.pattern_grids import list_pattern_grids
 from bench.report.table.query import Question
+from tests.helpers.nightly import parametrize
 
 REASON = "agreement waits for the fault to end"
 
@@ -17,8 +18,10 @@ def simulate(folder, fault, **options):
     return api.run(out=folder, faults=fault, **usual | options)
 
 
-@pytest.mark.parametrize(
-    "fault", ["crash-recover:after=4s", "pause:leader,for=4s", "partition:majority,for=4s", "strike:pause,at=1s,for=4s"]
+@parametrize(
+    "fault",
+    ["crash-recover:after=4s"],
+    nightly=["pause:leader,for=4s", "partition:majority,for=4s", "strike:pause,at=1s,for=4s"],
 )
 def test_a_latency_that_waits_for_the_fault_is_empty_but_its_trials_keep_it(tmp_path, fault):
     run = simulate(tmp_path / "run", fault)
@@ -32,6 +35,7 @@ def test_an_election_that_ends_before_its_fault_has_a_latency(tmp_path):
     assert list(api.table(run, "latency")["value"]) == pytest.approx([5 * 30])
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(("nodes", "kind"), [([4, 5], "line"), (5, "line"), (5, "cdf")])
 def test_an_export_of_nothing_but_such_latencies_gives_the_reason(tmp_path, nodes, kind):
     run = simulate(tmp_path / "run", "crash-recover:after=4s", nodes=nodes)
@@ -40,6 +44,7 @@ def test_an_export_of_nothing_but_such_latencies_gives_the_reason(tmp_path, node
     assert all(REASON in path.read_text() for path in paths[:3])
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(("fault", "waits"), [("crash-recover:after=4s", True), ("crash-recover:after=1ms", False)])
 def test_compare_has_the_downtime_if_either_run_waited(tmp_path, fault, waits):
     before, after = (simulate(tmp_path / name, fault, trials=3) for name in "ab")
@@ -50,6 +55,7 @@ def test_compare_has_the_downtime_if_either_run_waited(tmp_path, fault, waits):
     assert comparison.untimed == 0
 
 
+@pytest.mark.nightly
 def test_a_longer_partition_shows_the_same_cost(tmp_path):
     costs = set()
     for length in ("1s", "4s"):

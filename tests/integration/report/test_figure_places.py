@@ -18,6 +18,7 @@ from tests.helpers.crash_trials import crashes
 from tests.helpers.fake_runs import HALVES, PAUSE, lossy, read
 from tests.helpers.figures import list_open, list_shown
 from tests.helpers.graph_runs import star as star
+from tests.helpers.nightly import parametrize
 from tests.helpers.projected_run import projected_run
 from tests.helpers.written_reports import CRASH, SPLIT
 from tests.helpers.written_runs import FAILED, SIMULATED, run_of, served, trials
@@ -34,6 +35,7 @@ def page(small_bench, tmp_path_factory):
     return build_report(shutil.copytree(small_bench, tmp_path_factory.mktemp("places") / "run")).read_text()
 
 
+@pytest.mark.nightly
 def test_make_bench_opens_with_sizes_then_patterns_then_loss(page):
     above, folds = page.split('<section id="folds"')
     parts = re.findall('<(?:dl|figure|section) id="(?!opening|patterns)(.*?)"', above)
@@ -59,6 +61,7 @@ def test_make_bench_opens_with_sizes_then_patterns_then_loss(page):
     assert '<section id="cuts">' in folds
 
 
+@pytest.mark.nightly
 def test_the_cuts_are_open_if_nothing_else_ran(tmp_path):
     run = api.run(
         profile="pipes",
@@ -73,6 +76,7 @@ def test_the_cuts_are_open_if_nothing_else_ran(tmp_path):
     assert ('id="cuts"' in above, 'id="cuts"' in folds) == (True, False)
 
 
+@pytest.mark.nightly
 def test_a_figure_that_is_not_on_the_page_can_be_drawn(small_bench, page):
     run = load_results(small_bench)
     for stem in ("downtime_by_share", "messages_by_delays", "simulated_messages_by_n", "bytes_by_n", "cost_by_n"):
@@ -80,6 +84,7 @@ def test_a_figure_that_is_not_on_the_page_can_be_drawn(small_bench, page):
         assert api.draw(run, stem).axes
 
 
+@pytest.mark.nightly
 def test_the_folds_have_one_table_of_the_growth_and_one_of_the_simulated_algorithms(page):
     assert page.split('<section id="folds"')[1].count('<table class="results"') == 2
 
@@ -102,6 +107,7 @@ def test_the_simulated_algorithms_have_a_column_for_each_fault(tmp_path):
     }
 
 
+@pytest.mark.nightly
 def test_each_panel_of_the_theorems_has_one_algorithm(small_bench):
     figure = api.draw(load_results(small_bench), "bounds_by_n")
     names = [{line.get_gid() for line in axes.lines} - {None} for axes in figure.axes]
@@ -110,7 +116,7 @@ def test_each_panel_of_the_theorems_has_one_algorithm(small_bench):
     assert "No theorem" not in " ".join(figure.notes)
 
 
-@pytest.mark.parametrize("downtimes", [[0.3, 0.5, 0.9], [0.265, 0.265, 0.266], [0.0, 0.4, 0.5]])
+@parametrize("downtimes", [[0.0, 0.4, 0.5]], nightly=[[0.3, 0.5, 0.9], [0.265, 0.265, 0.266]])
 def test_a_plot_by_size_has_no_linear_axis(tmp_path, downtimes):
     run = run_of(tmp_path / "run", trials(n=[4, 8, 16], fault="leader-crash", **served(downtimes)))
     (axes,) = api.draw(run, "latency_by_n").axes
@@ -119,7 +125,7 @@ def test_a_plot_by_size_has_no_linear_axis(tmp_path, downtimes):
     assert sum(low <= tick <= high for tick in axes.get_yticks()) > 1
 
 
-@pytest.mark.parametrize("of_bully", [None, 80.0])
+@parametrize("of_bully", [None], nightly=[80.0])
 def test_the_idle_traffic_is_shown_for_all_algorithms_or_for_none(tmp_path, of_bully):
     rates = [40.0, None, of_bully]
     run = run_of(tmp_path / "run", trials(["raft", "raft", "bully"], idle_messages_s=rates, idle_bytes_s=rates))
@@ -127,17 +133,19 @@ def test_the_idle_traffic_is_shown_for_all_algorithms_or_for_none(tmp_path, of_b
     assert ("Not measured for Bully" in api.draw(run, "idle_traffic_by_n").heading.subtitle) == (not of_bully)
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("other", "place"),
-    [({"algorithm": "raft"}, Place.OPENING), ({"n": 4}, Place.FAULTS), ({"fault": PAUSE}, Place.FAULTS)],
+    [({"algorithm": "raft"}, Place.OPENING)],
+    nightly=[({"n": 4}, Place.FAULTS), ({"fault": PAUSE}, Place.FAULTS)],
 )
 def test_the_dots_of_the_downtime_are_open_only_for_one_size_and_one_pattern(tmp_path, other, place):
     assert list_shown(run_of(tmp_path / "run", crashes(), crashes(**other)))["downtime_by_trial"] is place
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("columns", "is_drawn"),
-    [({}, False), ({"fault": "leader-crash"}, True), (FAILED, True), ({"overlap_s": 0.001}, True)],
+    [(FAILED, True)],
+    nightly=[({}, False), ({"fault": "leader-crash"}, True), ({"overlap_s": 0.001}, True)],
 )
 def test_the_failure_patterns_need_a_fault_or_a_failure(tmp_path, columns, is_drawn):
     run = run_of(tmp_path / "run", trials(count=3), trials(**columns))
@@ -153,6 +161,7 @@ def test_one_entry_puts_bytes_by_failure_pattern_on_the_page(tmp_path, monkeypat
     assert re.findall("111|222|333|444|paused|halves", texts) == ["111", "222", "paused", "333", "444", "halves"]
 
 
+@pytest.mark.nightly
 def test_an_idle_run_opens_with_its_traffic(tmp_path):
     rates = {"idle_messages_s": [100.0, 180.0], "idle_bytes_s": [1.0, 2.0]}
     run = run_of(tmp_path / "run", trials(fault="none:for=1s", n=[3, 5], **rates))
@@ -168,6 +177,7 @@ def hide_labels(run):
     return replace(run, trials=run.trials.assign(fault=run.trials["fault"].map(names)), elections=elections)
 
 
+@pytest.mark.nightly
 def test_no_filter_reads_a_label(tmp_path, small_bench, star):
     stored = [small_bench, ROOT / "results" / "studies" / "ttl"]
     runs = [*map(load_results, [*stored, projected_run(tmp_path / "projected")]), star]

@@ -42,6 +42,7 @@ def test_each_pattern_has_a_time_or_an_outcome_for_each_algorithm(results: Resul
     assert texts["2 cascading crashes, n = 8"] == ["160", "160"]
 
 
+@pytest.mark.nightly
 def test_a_cell_that_was_left_out_says_why(results: Results, monkeypatch: pytest.MonkeyPatch) -> None:
     draw_only(monkeypatch, "failure_patterns")
     ((where, why),) = list_left_out(results)
@@ -58,6 +59,7 @@ def test_a_simulation_is_no_host(tmp_path: Path) -> None:
     assert "Hosts" not in dict(list_facts(read(tmp_path / "r", rows)))
 
 
+@pytest.mark.nightly
 def test_the_page_keeps_simulated_trials_apart_and_has_no_tails_of_few_trials(results: Results) -> None:
     parts = {spec.stem: part for spec, part in list_figures(results) if spec.place is not Place.ON_REQUEST}
     shown = ("patterns", "messages", "latency", "bounds", "resources")

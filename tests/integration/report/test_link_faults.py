@@ -1,5 +1,7 @@
 """What reports and `compare` show of link faults that are timed or combined."""
 
+import pytest
+
 from bench import api
 from bench.report.compare.compare import compare_runs
 from bench.report.data.axes import find_axes
@@ -10,6 +12,7 @@ from bench.trial.format_names_and_units import fault_title
 RAFT = {"profile": "pipes", "engine": "simulate", "algorithms": "raft", "nodes": 5, "trials": 4}
 
 
+@pytest.mark.nightly
 def test_the_failover_under_a_timed_loss_is_the_first_one_and_is_compared(tmp_path):
     run = api.run(**RAFT, faults="loss:0.9,on=leader,for=200ms", out=tmp_path / "run")
     assert (run.trials["leaderless_s"] > run.trials["failover_s"]).any()

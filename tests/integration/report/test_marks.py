@@ -12,6 +12,7 @@ from bench.report.plots.drawing.page_figure import label_with_value, plot_table
 from bench.report.plots.drawing.panel import UNTESTED
 from bench.report.plots.drawing.style import algorithm_style
 from bench.report.table.by_axis import tabulate
+from tests.helpers.nightly import parametrize
 from tests.helpers.written_runs import run_of, trials
 
 
@@ -38,7 +39,7 @@ def test_a_striped_curve_is_solid_where_it_leaves_the_others(crashes):
     assert [[2, 100], [3, 0]] in [piece.tolist() for it in own for piece in it.get_segments()]
 
 
-@pytest.mark.parametrize("x", ["n", "algorithm"])
+@parametrize("x", ["n"], nightly=["algorithm"])
 def test_a_point_that_tested_nothing_has_its_own_mark(tmp_path, x):
     isolated = trials(n=[5, 30], fault="partition:leader-alone,for=1s", failover_s=[0.5, 2.0], messages=[7, 9])
     run = run_of(tmp_path / "run", isolated)

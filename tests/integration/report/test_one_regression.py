@@ -6,7 +6,6 @@ second. The runs have different seeds, so their counts can only be compared as s
 
 import re
 import shutil
-from unittest.mock import patch
 
 import pytest
 
@@ -29,8 +28,7 @@ def runs(tmp_path_factory):
     for copies in (1, 2):
         (folder / "call.py").write_text(CALLER.format(f"def copies(): return {copies}"))
         algorithms = [f"{folder}/call.py", "bully"]
-        with patch("bench.engines.simulate.engine.should_run_inline", lambda _: True):  # no worker is worth its start
-            runs.append(api.run(algorithms=algorithms, **options, seed=copies, out=folder / str(copies)))
+        runs.append(api.run(algorithms=algorithms, **options, seed=copies, out=folder / str(copies)))
     return runs
 
 
@@ -54,6 +52,7 @@ def test_compare_fails_for_the_changed_algorithm_alone(runs):
     assert not compare_results(after, before).fails
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("no_figures")
 def test_a_report_against_the_other_run_shows_the_older_value(runs):
     before, after = runs

@@ -18,6 +18,7 @@ from bench.report.table.query import Question, query
 from bench.run_options import CONDITION_OPTIONS, DEFAULTS, RUN_OPTIONS, Engines, Role
 from bench.runs.merge import store_joined
 from bench.trial.row import OPTION_COLUMNS
+from tests.helpers.nightly import parametrize
 from tests.helpers.option_values import OPTION_VALUES, OTHER_VALUES
 
 TRIALS = 3
@@ -89,7 +90,7 @@ def copy_as_older(folder: Path, copy: Path, name: str) -> Path:
     return copy
 
 
-@pytest.mark.parametrize("name", with_role(Role.CONDITION, Role.CELL))
+@parametrize("name", ["ids", "latency"], nightly=with_role(Role.CONDITION, Role.CELL))
 def test_runs_that_differ_in_a_condition_are_not_pooled(name, run_pair, tmp_path):
     folders = run_pair(name)
     merged = store_joined(folders, str(tmp_path / "merged"), "")
@@ -97,7 +98,7 @@ def test_runs_that_differ_in_a_condition_are_not_pooled(name, run_pair, tmp_path
     assert count_trials(*folders) == count_trials(merged.folder) == [TRIALS, TRIALS]
 
 
-@pytest.mark.parametrize("name", CONDITION_OPTIONS)
+@parametrize("name", ["ids", "latency"], nightly=CONDITION_OPTIONS)
 def test_compare_names_the_condition_in_which_runs_differ(name, run_pair):
     first, second = run_pair(name)
     if CONDITION_OPTIONS[name].is_loose:
@@ -112,7 +113,7 @@ def test_compare_names_the_condition_in_which_runs_differ(name, run_pair):
 
 
 # These runs are simulated; tests/integration/runs/test_clocks.py has the clock
-@pytest.mark.parametrize("name", [name for name in OPTION_COLUMNS if name != "clock"])
+@parametrize("name", ["ids"], nightly=[name for name in OPTION_COLUMNS if name != "clock"])
 def test_a_stored_run_without_the_column_of_a_condition_still_compares(name, run_pair, tmp_path):
     given, other = run_pair(name)
     default, _ = run_pair("seed")
@@ -124,19 +125,21 @@ def test_a_stored_run_without_the_column_of_a_condition_still_compares(name, run
     assert count_trials(tmp_path / given.name, other) == [TRIALS, TRIALS]
 
 
-@pytest.mark.parametrize("name", with_role(Role.SAMPLING))
+@parametrize("name", ["seed"], nightly=with_role(Role.SAMPLING))
 def test_other_samples_of_a_cell_are_pooled_and_compared(name, run_pair):
     folders = run_pair(name)
     assert len(count_trials(*folders)) == 1
     assert compare_runs(*folders).missing == 0
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("name", with_role(Role.CONTROL))
 def test_an_option_that_controls_the_run_changes_no_row(name, run_pair):
     first, second = (load_results(folder).trials.drop(columns="run") for folder in run_pair(name))
     assert first.equals(second)
 
 
+@pytest.mark.nightly
 def test_a_horizon_that_stopped_trials_keeps_runs_apart(tmp_path):
     folders = run_both(tmp_path, {}, {"horizon": "900ms"}, **SLOW_RAFT)
     merged = load_results(*folders)
@@ -146,16 +149,17 @@ def test_a_horizon_that_stopped_trials_keeps_runs_apart(tmp_path):
         compare_runs(*folders)
 
 
+@pytest.mark.nightly
 def test_two_spellings_of_a_horizon_are_one_condition(tmp_path):
     folders = run_both(tmp_path, {"horizon": "0.9s"}, {"horizon": "900ms", "seed": 2}, **SLOW_RAFT)
     assert load_results(*folders).faults == ["leader-crash"]
     assert compare_runs(*folders).missing == 0
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("shared", "own", "cells"),
-    [
-        ({"ids": "ascending"}, {"initiators": "spread"}, 2),
+    [({"ids": "ascending"}, {"initiators": "spread"}, 2)],
+    nightly=[
         ({"ids": "ascending"}, {"initiators": "0", "seed": 2}, 1),
         ({"ids": "random"}, {"initiators": "spread", "seed": 2}, 1),
         ({"faults": "leader-crash", "detector": "heartbeat"}, {"initiators": "3", "seed": 2}, 2),
@@ -166,24 +170,26 @@ def test_a_single_initiator_is_pooled_with_one_only_if_it_makes_no_difference(sh
     assert count_trials(*folders) == [2 * TRIALS // cells] * cells
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(("detector", "cells"), [("heartbeat", 2), ("perfect", 1)])
 def test_naming_the_default_graph_is_a_condition_if_heartbeats_then_take_its_paths(detector, cells, tmp_path):
     folders = run_both(tmp_path, {}, {"topology": "grid", "seed": 2}, algorithms="flood_max", detector=detector)
     assert count_trials(*folders) == [2 * TRIALS // cells] * cells
 
 
+@pytest.mark.nightly
 def test_a_cell_keeps_the_simulations_that_another_has_by_chance(tmp_path):
     # Among three nodes, one in six random arrangements is descending
     folders = run_both(tmp_path, {}, {"ids": "descending"}, nodes=3, trials=30)
     assert count_trials(*folders) == [30, 30]
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("x", "option", "values", "head"),
-    [
+    [("latency", "latency", ("2ms", "5ms"), "default")],
+    nightly=[
         ("horizon", "horizon", ("8ms", "5s"), "auto"),
         ("delta", "delta", ("2ms", "5ms"), "auto"),
-        ("latency", "latency", ("2ms", "5ms"), "default"),
         ("heartbeat", "param", ("raft.heartbeat=1", "raft.heartbeat=2"), "default"),
     ],
 )

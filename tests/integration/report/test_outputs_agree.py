@@ -479,7 +479,8 @@ def check_isolation(results, said):
 CHECKS = (check_terminal, check_notebook, check_latex, check_page)
 
 
-@parametrize("seed", [0, 1], nightly=range(2, 60))
+@pytest.mark.nightly
+@pytest.mark.parametrize("seed", range(60))
 def test_all_outputs_say_the_same(tmp_path, seed):
     results = write_random_run(tmp_path / "run", seed)
     said = Markdown(results)
@@ -518,7 +519,7 @@ def read_all_cells(results):
     return {line["Algorithm"].lower(): line for line in read_lines(tabulate_everything(results))}
 
 
-@pytest.mark.parametrize("affected", AFFECTED)
+@parametrize("affected", [2], nightly=AFFECTED)
 def test_every_output_gives_a_real_system_the_outcome_of_an_algorithm(tmp_path, affected):
     book, real = (write_partitions(tmp_path / name, name, affected, 1.0) for name in SUBJECTS)
     outcomes = [[line["Outcome"] for line in read_all_cells(run).values()] for run in (book, real)]

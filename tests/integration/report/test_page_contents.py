@@ -19,6 +19,7 @@ from tests import ROOT
 from tests.helpers.fake_runs import PAUSE, make_trial, noticed, read, row_of, write_run
 from tests.helpers.fake_system_runs import HANG, recipe, results_of, systems, timed
 from tests.helpers.figures import draw_only
+from tests.helpers.nightly import parametrize
 
 pytestmark = pytest.mark.usefixtures("no_figures")
 
@@ -26,7 +27,7 @@ pytestmark = pytest.mark.usefixtures("no_figures")
 STORED = [*(ROOT / "tests" / "stored_runs").glob("schema-*"), ROOT / "results" / "systems"]
 
 
-@pytest.mark.parametrize("run", STORED, ids=lambda run: run.name)
+@parametrize("run", [ROOT / "tests" / "stored_runs" / "schema-1"], nightly=STORED, ids=lambda run: run.name)
 def test_runs_of_every_schema_open(tmp_path: Path, run: Path) -> None:
     folder = Path(shutil.copytree(run, tmp_path / "run"))
     results = load_results(folder)
@@ -63,6 +64,7 @@ def test_a_longer_fault_stands_after_a_shorter_one(tmp_path: Path) -> None:
     assert matrix.heads == [*hangs, "churn", "first election, 10% loss"], "and other faults as they ran"
 
 
+@pytest.mark.nightly
 def test_an_older_run_lies_under_a_newer_one(tmp_path: Path) -> None:
     old = results_of(tmp_path / "old", timed("bully", [9.1] * 5), [noticed(0, fault=PAUSE, overlap_s=0.5)] * 3)
     new = results_of(tmp_path / "new", timed("bully", [5.1] * 5), [noticed(0, fault=PAUSE, overlap_s=0.3)] * 3)
@@ -108,6 +110,7 @@ def test_of_many_services_the_page_says_how_many_fail_and_shows_these_first(tmp_
     assert page.index("5 of 8 had") < page.index("Too few trials to rank")
 
 
+@pytest.mark.nightly
 def test_a_system_that_never_elects_is_told_at_every_setting(tmp_path: Path) -> None:
     own = recipe("redis-lock", 60.0, 60.0, parameters="defaults=yes")
     for row in own[:3]:
@@ -135,6 +138,7 @@ def test_many_that_are_as_fast_are_named_at_a_glance(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.nightly
 def test_an_older_run_of_systems_lies_under_a_newer_one(tmp_path: Path) -> None:
     """Neither has an election of an algorithm."""
     old, new = (results_of(tmp_path / str(crash), recipe("etcd-lease", crash, 2.6)) for crash in (3.5, 2.5))

@@ -53,6 +53,7 @@ def test_a_run_becomes_figures_of_one_column_and_a_table(tmp_path: Path) -> None
     assert min(text.get_fontsize() for text in texts if text.get_text()) >= 7.5
 
 
+@pytest.mark.nightly
 def test_captions_name_the_error_bars_and_tables_have_intervals_and_trial_counts(tmp_path: Path) -> None:
     rows = [make_trial(k, messages=60 + k) for k in range(5)]
     folder = write_paper(load_results(write_run(tmp_path / "run", rows)))
@@ -64,6 +65,7 @@ def test_captions_name_the_error_bars_and_tables_have_intervals_and_trial_counts
     assert re.findall(r"[\d.]+", bully) == ["5", "5", "62", "60", "64", "9.00", "3.00", "15.0"]
 
 
+@pytest.mark.nightly
 def test_a_caption_has_the_main_conditions_and_its_note_the_others(tmp_path: Path) -> None:
     options = {"algorithms": "ring,raft", "nodes": 3, "trials": 2, "faults": "partition:leader-alone,for=1s"}
     folder = write_paper(api.run(**options, engine="simulate", profile="default", out=tmp_path / "run"))
@@ -128,6 +130,7 @@ def test_everything_fits_a_column_of_a_paper(tmp_path: Path, small_bench: Path, 
     assert re.findall("(?:Overfull|Float too large).*", done.stdout) == []
 
 
+@pytest.mark.nightly
 def test_a_table_keeps_the_length_of_a_split_brain(tmp_path: Path) -> None:
     rows = [make_trial(0, fault="partition:minority,for=3s", failover_s=0.3, overlap_s=2.1)]
     folder = write_paper(load_results(write_run(tmp_path / "run", rows)))
@@ -173,11 +176,13 @@ def list_included(folder: Path) -> list[str]:
     return [stem for stem in stems if (folder / f"{stem}.pdf").read_bytes().startswith(b"%PDF")]
 
 
+@pytest.mark.nightly
 def test_a_run_of_every_cut_has_a_float(tmp_path: Path) -> None:
     options = {"algorithms": "bully", "nodes": 3, "trials": 1, "faults": "cut:every", "engine": "simulate"}
     assert list_included(write_paper(api.run(**options, profile="default", out=tmp_path / "run"))) == ["every-cut"]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("sizes", [[8], [4, 8]])
 def test_each_open_figure_has_a_version_for_a_paper(tmp_path: Path, sizes: list[int]) -> None:
     run = run_of(tmp_path / "run", *(crashes(name, n=n) for name in ("bully", "raft") for n in sizes))

@@ -69,6 +69,7 @@ def test_only_a_stale_leader_is_hollow_and_the_figure_says_so(band):
     assert any(note.startswith("Stale leader: ") for note in band.figure.notes)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("width", [PAGE_WIDTH, PHONE_WIDTH])
 def test_twenty_patterns_wrap_and_keep_their_order(tmp_path, width):
     book = run_many_patterns(tmp_path / "run").textbook

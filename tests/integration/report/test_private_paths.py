@@ -21,6 +21,8 @@ from bench.report.page.html_report import build_report
 from bench.report.plots.paper import write_paper
 from bench.report.table.query import Question
 from tests.helpers.commands import bench
+from tests.helpers.figures import draw_only
+from tests.helpers.nightly import parametrize
 
 PRIVATE = "hush"  # so short that a wrapped line would not hide it
 FOR_REPLAY = ("trials.csv", "manifest.json")
@@ -111,9 +113,13 @@ def find_crash(run: Path) -> str:
     return str(trials.loc[trials["error"] != "", "trial"].min())
 
 
-def test_the_files_of_a_run_name_no_home_directory(start, run, drawn):
+@parametrize("is_whole", [False], nightly=[True])
+def test_the_files_of_a_run_name_no_home_directory(start, run, drawn, monkeypatch, is_whole):
+    if is_whole:
+        write_paper(api.read(run))
+    else:
+        draw_only(monkeypatch, "messages_by_n")
     page = build_report(run).read_text()
-    write_paper(api.read(run))
     exports = [start / f"export.{suffix}" for suffix in ("csv", "md", "tex", "svg", "png")]
     export([run], Question("latency", "latency", "median", {}), exports, None)
     assert find_leaks(run) + find_leaks(start) == []
@@ -131,6 +137,7 @@ def test_a_label_with_quotes_is_a_tooltip_and_no_link(run, tmp_path):
     assert """<title>The "fast" one's <a>""" in html.unescape(svg)
 
 
+@pytest.mark.nightly
 def test_the_commands_of_a_page_work_where_the_run_was_started(start, run, tmp_path, no_figures):
     page = build_report(run).read_text()  # from another directory
     commands = {html.unescape(it) for it in re.findall(r"(?:<code>|inspect: )([^<]*election[-_]bench [^<]*)", page)}

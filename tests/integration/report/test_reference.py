@@ -45,6 +45,7 @@ def test_the_figure_has_every_ratio_with_its_interval(duel):
     assert sorted(tuple(it) for it in level if len(it) == 2) == sorted(zip(frame["low"], frame["high"], strict=True))
 
 
+@pytest.mark.nightly
 def test_a_paper_gets_the_figure_and_the_table(duel, monkeypatch):
     draw_only(monkeypatch, "ratios")
     monkeypatch.setattr("bench.report.plots.paper._list_figures", lambda *_: [])
@@ -55,6 +56,7 @@ def test_a_paper_gets_the_figure_and_the_table(duel, monkeypatch):
     assert "4 nodes & 5.00 & 2.13" in (folder / "table-ratios.tex").read_text()
 
 
+@pytest.mark.nightly
 def test_report_remembers_the_reference_and_may_override_it(tmp_path):
     bench(*RUN, "--reference", "ring", "-o", "run", cwd=tmp_path)
     bench("report", "run", "--reference", "bully", "--export", "other.csv", cwd=tmp_path)

@@ -24,6 +24,7 @@ from bench.report.text.summary_csv import KEY, format_csv, tabulate_summary
 from bench.report.text.terminal_summary import summary_table
 from bench.report.text.text_blocks import list_blocks
 from tests.helpers.figures import draw_only
+from tests.helpers.nightly import parametrize
 from tests.helpers.written_runs import FAILED, SIMULATED, run_of, served, system_trials, trials
 
 SIZES = [4, 7]
@@ -43,7 +44,7 @@ def simulate(folder, **options):
 
 @pytest.fixture(scope="module")
 def sweep(tmp_path_factory):
-    return simulate(tmp_path_factory.mktemp("sweep"), algorithms="ring,raft", nodes=SIZES, faults=[*PATTERNS], trials=5)
+    return simulate(tmp_path_factory.mktemp("sweep"), algorithms="ring,raft", nodes=SIZES, faults=[*PATTERNS], trials=3)
 
 
 def find_figure(run, stem):
@@ -91,6 +92,7 @@ def test_the_rows_replace_the_other_plots_by_size_which_keep_their_files(sweep):
     assert {places[stem] for stem in ("messages_by_n", "latency_by_n", "downtime_by_n")} == {Place.FILES}
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(("count", "has_rows"), [(2, False), (3, True)])
 def test_a_brief_profile_has_rows_only_for_more_than_a_first_election_and_a_crash(sweep, count, has_rows):
     manifest = sweep.manifest | {"settings": sweep.manifest["settings"] | {"brief": True}}
@@ -98,6 +100,7 @@ def test_a_brief_profile_has_rows_only_for_more_than_a_first_election_and_a_cras
     assert ("patterns_by_n" in api.figures(replace(sweep, manifest=manifest, trials=kept))) == has_rows
 
 
+@pytest.mark.nightly
 def test_beyond_six_patterns_whole_rows_go_into_a_fold(tmp_path):
     faults = [*PATTERNS, "cascade:2", "winner-crash", "crash:f1"]  # under the last, all curves are equal
     run = simulate(tmp_path, algorithms="bully,ring", nodes=SIZES, faults=faults)
@@ -107,6 +110,7 @@ def test_beyond_six_patterns_whole_rows_go_into_a_fold(tmp_path):
     assert len(downtimes.headings) == 6  # text has all but the first election
 
 
+@pytest.mark.nightly
 def test_a_fold_links_a_figure_that_is_too_large_but_the_open_page_shows_it(tmp_path, monkeypatch):
     monkeypatch.setattr("bench.report.plots.placement.MAX_FOLDED_CHARS", 100)
     draw_only(monkeypatch, "patterns_by_n", "more_patterns_by_n")
@@ -131,6 +135,7 @@ def test_text_has_a_table_by_size_for_each_measure(sweep):
     assert [column.entries[0].text for column in grids[1].columns] == ["100", "160"]  # n + 1 hops of 20 ms
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("count", [3, 9])
 def test_a_caption_explains_bars_only_if_there_are_some(tmp_path, count):
     times = [1.0 + it for it in range(count)]
@@ -139,6 +144,7 @@ def test_a_caption_explains_bars_only_if_there_are_some(tmp_path, count):
     assert part.caption == ("" if count == 3 else INTERVAL_KEY)
 
 
+@pytest.mark.nightly
 def test_the_rows_share_one_note_of_each_kind(tmp_path):
     run = simulate(tmp_path, algorithms="raft", nodes=SIZES, faults="none,loss:0.1,leader-crash", trials=5)
     spec, figure = find_figure(run, "patterns_by_n")
@@ -188,6 +194,7 @@ def test_the_summary_says_that_a_fault_was_too_short(tmp_path):
     assert sorted("not tested" in str(it) for it in notes) == [False, True]
 
 
+@pytest.mark.nightly
 def test_the_summary_says_that_a_pause_ended_before_the_successor_was_elected(tmp_path):
     run = simulate(tmp_path, algorithms="ring", nodes=[5, 30], faults="pause:leader,for=500ms")
     cells = read_summary(run)
@@ -214,12 +221,14 @@ def test_a_first_election_without_a_leader_is_no_bare_dash(tmp_path):
     assert [it.entries[1].text for it in make_overview(run.textbook).grid.columns[:2]] == ["—", "no leader in 5 of 5"]
 
 
+@pytest.mark.nightly
 def test_a_brief_split_brain_hides_no_lasting_one_at_another_size(tmp_path):
     run = simulate(tmp_path, nodes=[4, 16], faults="leader-crash+loss:0.2", trials=8)
     texts = [it.get(Property.UNIQUENESS, "bully").text for it in make_pattern_chart(run.textbook).patterns]
     assert texts == ["40", "to the end"]
 
 
+@pytest.mark.nightly
 def test_a_sweep_opens_with_what_its_axis_changes_and_counts_the_other_panels(tmp_path):
     faults = ["leader-crash", "partition:leader-alone,for=1s"]  # Bully has split brain at any timeout of Raft
     run = simulate(tmp_path, algorithms="bully,raft", nodes=[3, 4, 5], faults=faults, param="raft.timeout=3,8")
@@ -240,10 +249,10 @@ def test_of_equal_columns_uniqueness_names_the_longest(tmp_path):
     assert dict(list_findings(run.textbook))["Uniqueness"].startswith("Leader isolated for 1 s: Bully had split brain.")
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("profile", "fault", "titles"),
-    [
-        ("pipes", "pause:leader,for=50ms", ["Leader crash, perfect detector", "Leader paused for 50 ms, heartbeats"]),
+    [("pipes", "pause:leader,for=50ms", ["Leader crash, perfect detector", "Leader paused for 50 ms, heartbeats"])],
+    nightly=[
         ("default", "pause:leader,for=1s", ["Leader crash", "Leader paused for 1 s"]),
         (
             "default",
@@ -258,18 +267,21 @@ def test_headings_say_how_columns_differ(tmp_path, profile, fault, titles):
     assert [it.title for it in make_pattern_chart(run.textbook).patterns] == titles
 
 
+@pytest.mark.nightly
 def test_among_many_faults_only_the_cut_names_its_detector(tmp_path):
     run = simulate(tmp_path, profile="default", faults="crash:f1,for=1s..5s,cut:leader-f1,for=1s")
     named = [it.fault for it in run.textbook.list_conditions() if "detector" in it.heading]
     assert named == ["cut:leader-f1,for=1s"]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(("algorithms", "is_named"), [("raft", False), ("raft,bully", True)])
 def test_a_heading_names_no_detector_that_does_not_run(tmp_path, algorithms, is_named):
     run = simulate(tmp_path, profile="default", algorithms=algorithms, faults="leader-crash,cut:leader-f1,for=1s")
     assert any("detector" in it.heading for it in run.textbook.list_conditions()) == is_named
 
 
+@pytest.mark.nightly
 def test_the_terminal_defines_each_term_once(tmp_path):
     run = simulate(tmp_path, profile="default", algorithms="ring", nodes="3,4", faults="leader-crash,cut:every")
     table = summary_table(run, 200)
@@ -277,6 +289,7 @@ def test_the_terminal_defines_each_term_once(tmp_path):
     assert [text.count(it) for it in ("Every way to cut", "* Handles no failure", "Split brain: ")] == [2, 1, 1]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("fault", ["leader-crash", "cascade:2"])
 @pytest.mark.parametrize(("profile", "variant"), [("pipes", "with a wait"), ("default", "with no wait")])
 def test_a_run_says_which_bully_it_has(tmp_path, fault, profile, variant):

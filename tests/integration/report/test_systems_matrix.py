@@ -31,6 +31,7 @@ def test_an_isolated_leader_does_not_shorten_the_failover_time(tmp_path: Path) -
     assert cells["etcd-lease"].text == "?", "its leaderless time is no failover time"
 
 
+@pytest.mark.nightly
 def test_a_stale_leader_is_not_drawn_like_a_split_brain(tmp_path: Path) -> None:
     cells = [(name, PARTITION, 0.0, 0, 0, None) for name in ("etcd", "keepalived")]
     results = results_of(tmp_path / "r", systems(*cells, failover_s=1.0, overlap_s=2.0))

@@ -31,6 +31,7 @@ def test_the_graph_has_each_nodes_fraction_of_wins(star):
     assert [it.get_text() for it in bully.texts] == ["node 0: 100%", "node 1", "node 2", "node 3"]
 
 
+@pytest.mark.nightly
 def test_labels_without_a_glyph_get_one_line_and_stay_text_in_svg(tmp_path):
     options = SIMULATED | {"algorithms": "bully", "trials": 1}
     run = eb.run(profile="pipes", topology=nx.path_graph(["東京", "Oslo"]), out=tmp_path / "run", **options)
@@ -48,6 +49,7 @@ def test_a_sweep_has_them_too(tmp_path):
     assert names == ["Messages", "Leader distance", "Latency"]
 
 
+@pytest.mark.nightly
 def test_without_the_option_the_conditions_say_whose_graph_it_is(tmp_path):
     run = eb.run(profile="pipes", nodes=4, trials=1, out=tmp_path, **SIMULATED)
     (sheet,) = list_sheets(run.textbook.main)
@@ -81,6 +83,7 @@ def test_a_graph_that_falls_apart_is_named_as_the_cause(tmp_path):
     assert sheet.sections[0].endings["flood_max"].details[-1].endswith("to the end")
 
 
+@pytest.mark.nightly
 def test_a_failed_comparison_names_an_edited_graph(tmp_path):
     runs = []
     for name, extra in (("before", ""), ("after", "b,c\n")):
@@ -101,6 +104,7 @@ def test_a_failed_comparison_names_an_edited_graph(tmp_path):
     assert verdict.reason.endswith("the network has changed, too: net.csv")
 
 
+@pytest.mark.nightly
 def test_a_comparison_notes_other_winners_and_another_graph_of_the_same_name(tmp_path):
     runs = []
     for name, delay in (("before", 1), ("after", 9)):
@@ -113,6 +117,7 @@ def test_a_comparison_notes_other_winners_and_another_graph_of_the_same_name(tmp
     assert "other winners: Bully, none · net.csv, n = 2: leader distance 1.00 → 9.00 ms" in notes
 
 
+@pytest.mark.nightly
 def test_a_paper_gets_the_winners_measures(star):
     written = {path.name for path in write_paper(star).iterdir()}
     assert {"leader-battery-cold-start.pdf", "leader-distance-cold-start.pdf"} <= written

@@ -46,6 +46,7 @@ from bench.trial.scenario import Scenario
 from tests import ROOT
 from tests.helpers.fake_runs import HALVES, PAUSE, grid, make_trial, noticed, read, row_of, view_of, write_run
 from tests.helpers.figures import draw_only, list_shown, plot
+from tests.helpers.nightly import parametrize
 from tests.helpers.written_runs import run_of, trials
 
 FAULT_STEMS = [
@@ -122,6 +123,7 @@ def test_three_algorithms_of_a_user_have_clearly_different_colours(tmp_path: Pat
         assert min(np.linalg.norm(one - other) for one, other in combinations(seen, 2)) > least, missing
 
 
+@pytest.mark.nightly
 def test_equal_curves_show_in_stripes(tmp_path: Path) -> None:
     *equal, apart = draw_equal_curves(tmp_path / "r")
     assert not apart.is_dashed()
@@ -161,10 +163,10 @@ LOST: dict[str, Any] = {"fault": "crash:rank=2", "faults_planned": 1, "faults_fi
 
 
 @pytest.mark.usefixtures("no_figures")
-@pytest.mark.parametrize(
+@parametrize(
     ("rows", "advice"),
-    [
-        ([], "go on with run --resume"),
+    [([], "go on with run --resume")],
+    nightly=[
         ([make_trial(0, stop="horizon", verdict="unknown")], "allow more time with --horizon"),
         ([make_trial(0, stop="error", verdict="unknown", error="boom")], "an exception in 1 trial: boom"),
         ([make_trial(0, **LOST)], "; choose another target"),
@@ -213,6 +215,7 @@ def with_faults(trials: int = 3) -> list[Trial]:
     return rows
 
 
+@pytest.mark.nightly
 def test_a_cell_holds_one_detector(tmp_path: Path) -> None:
     results = read(tmp_path / "r", with_faults())
     alone = read(tmp_path / "s", grid())
@@ -258,6 +261,7 @@ def test_resting_on_a_mark_shows_its_values(built: Path) -> None:
     assert "Bully, n = 8: 64 messages" in marks(text)
 
 
+@pytest.mark.nightly
 def test_a_run_without_faults_says_nothing_of_them(tmp_path: Path) -> None:
     text = build_report(write_run(tmp_path / "r", [row for row in grid() if row.fault == "none"])).read_text()
     assert 'id="failure_patterns"' not in text
@@ -388,6 +392,7 @@ def test_of_many_faults_the_plain_ones_are_shown_over_n(tmp_path: Path) -> None:
     assert len(select_by_size(read(tmp_path / "t", many)).faults) == 7
 
 
+@pytest.mark.nightly
 def test_the_figures_of_faults_show_every_trial(tmp_path: Path) -> None:
     results = read(tmp_path / "r", with_faults(20))
     panels = api.draw(results, "leaderless_by_fault").axes
@@ -471,6 +476,7 @@ def test_a_run_with_faults_says_more(tmp_path: Path, monkeypatch: pytest.MonkeyP
     assert not addresses(text)
 
 
+@pytest.mark.nightly
 def test_a_figure_that_is_no_query_is_one_function(small: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def plot_trials_by_n(results: Results) -> Figure:
         figure, (axis,) = make_figure("Trials are many", "", [], 1, (4, 3))
@@ -500,6 +506,7 @@ def test_a_hundred_thousand_rows_of_the_whole_catalogue_have_a_page_that_can_be_
     assert build_report(write_run(tmp_path / "r", rows)).stat().st_size < 3_000_000
 
 
+@pytest.mark.usefixtures("few_figures")
 def test_the_leader_timeline_comes_from_the_events(tmp_path: Path) -> None:
     scenario = Scenario(
         algorithm="bully", ids=(1, 2, 3), seed=1, delta=0.05, horizon=20.0, faults=parse_joined("leader-crash")

@@ -30,6 +30,7 @@ from bench.runs.single_trial import rerun_trial
 from bench.runs.storage.manifest import ClockPair
 from tests import ROOT
 from tests.helpers.in_process import succeed
+from tests.helpers.nightly import parametrize
 from tests.helpers.virtual_trials import plan, run_real
 from tests.helpers.waiting import is_running, wait_until
 from tests.helpers.written_runs import run_of, trials
@@ -72,6 +73,7 @@ def test_each_column_names_its_clock(virtual, wall):
     assert "clock" not in virtual.textbook.list_conditions()[0].heading
 
 
+@pytest.mark.nightly
 @pytest.mark.filterwarnings("ignore::bench.errors.UnrepeatableWarning")
 def test_an_algorithm_on_the_wall_clock_stands_beside_the_others_and_each_names_its_own(tmp_path):
     own = "tests.user_algorithms.clock_reading:ReadsRealTime"
@@ -133,6 +135,7 @@ def test_only_the_wall_clock_suffers_from_load(virtual, wall):
     assert not virtual.trials["cpu_bound"].any()
 
 
+@pytest.mark.usefixtures("no_figures")
 def test_the_check_is_on_the_page_and_in_no_row(virtual):
     (pair,) = virtual.metadata.clock_check
     assert pair.virtual_s == pytest.approx(virtual.trials["latency_s"][pair.trial], rel=0.001)
@@ -148,6 +151,7 @@ def test_the_check_gives_the_median_and_the_range():
     assert describe_clock_check(pairs).endswith("a median of +1.0% (-2.0% to +10.0%); 1 did not finish there")
 
 
+@pytest.mark.nightly
 def test_the_check_cannot_fail_a_run(tmp_path, monkeypatch):
     def fail(*_):
         raise HarnessError("planted")
@@ -172,6 +176,7 @@ def test_messages_that_multiply_end_a_trial_before_its_horizon():
     assert row.observed_s < scenario.horizon / 10
 
 
+@pytest.mark.nightly
 def test_a_ring_keeps_only_its_own_pipes():
     (scenario,) = plan("chang_roberts", nodes=100)
     with LauncherClient((scenario.algorithm,)) as launcher:
@@ -181,7 +186,7 @@ def test_a_ring_keeps_only_its_own_pipes():
     assert row.is_elected
 
 
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
+@parametrize("number", [signal.SIGINT], nightly=[signal.SIGKILL])
 def test_no_process_outlives_a_virtual_run(number, tmp_path):
     words = [
         "--profile",
@@ -227,6 +232,7 @@ def test_the_nodes_of_an_interrupted_run_are_no_other_load(monkeypatch):
     assert other_load.read_foreign_cpu_seconds() < before
 
 
+@pytest.mark.nightly
 @pytest.mark.skipif(not IS_LINUX, reason="only Linux reports the wait for a core")
 @pytest.mark.timing(reason="it overloads a core, and so would disturb other tests")
 def test_an_overload_is_not_blamed_on_the_algorithm(tmp_path):

@@ -2,14 +2,13 @@
 
 from pathlib import Path
 
-import pytest
-
 from algorithms import ALGORITHMS
 from bench.runs.storage.reader import read_manifest, read_rows
 from tests.helpers.in_process import succeed
+from tests.helpers.nightly import parametrize
 
 
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
+@parametrize("engine", ["simulate"], nightly=["processes"])
 def test_a_trial_without_a_quorum_ends_long_before_its_horizon(engine: str, tmp_path: Path) -> None:
     grid = ("--profile", "pipes", "-a", "raft", "-n", "4,5", "-f", "cascade:2", "-t", "1", "--delta", "50ms")
     done = succeed("run", *grid, "-e", engine, "--no-report", "-o", str(tmp_path / "run"))

@@ -14,6 +14,7 @@ def test_no_trial_runs_twice():
     assert len({repr(trial) for trial in trials}) == len(trials)
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("no_figures")
 def test_chang_roberts_lands_near_its_theorem_with_each_seed(tmp_path):
     grids = [it for it in choose_settings({}, "default").grids if "chang_roberts" in it.algorithms]

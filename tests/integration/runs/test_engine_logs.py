@@ -6,12 +6,13 @@ from pathlib import Path
 import pytest
 
 from tests.helpers.commands import run_command
+from tests.helpers.nightly import parametrize
 from tests.helpers.recomputed_rows import ONE_PAUSE, recompute
 
 FIGURES = ("leaderless_s", "overlap_s", "latency_s", "messages")
 
 
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
+@parametrize("engine", ["processes"], nightly=["simulate"])
 def test_the_figures_of_a_run_follow_from_its_event_logs(engine: str, tmp_path: Path) -> None:
     faults = f"none,leader-crash,{ONE_PAUSE}"
     names = "chang_roberts,bully,tests.helpers.nodes:Ponders"

@@ -41,7 +41,7 @@ class Together(Bully):
 
 
 @pytest.fixture
-def run(tmp_path):
+def run(tmp_path, no_events):
     """Return a function that simulates eight nodes under the conditions of `make bench`, and returns the rows."""
     folders = (tmp_path / str(number) for number in range(100))
     usual = {"profile": "default", "engine": "simulate", "nodes": 8, "faults": "leader-crash", "trials": 12}
@@ -93,12 +93,14 @@ def test_the_leaves_of_a_tree_get_no_link_when_its_root_crashes(run, algorithm):
     assert (row.verdict, row.within_model) == ("split", False)
 
 
+@pytest.mark.nightly
 def test_what_runs_alone_also_runs_beside_an_algorithm_that_needs_the_detector(run, tmp_path):
     (tmp_path / "highest.py").write_text(OWN_HEARTBEATS)
     trials = run(algorithms=f"{tmp_path}/highest.py,bully", faults="partition:leader-alone,for=100ms", trials=1)
     assert trials["algorithm"].nunique() == 2
 
 
+@pytest.mark.nightly
 def test_a_simultaneous_start_is_no_reason_to_leave_out_what_is_never_rerun(run, tmp_path):
     file = tmp_path / "together.py"
     file.write_text(BULLY_STARTED_BY_ALL)

@@ -20,6 +20,7 @@ from bench.trial.loader import equivalent_code
 from bench.trial.loader.checksums import REELECTION, find_changed, hash_sources
 from bench.trial.loader.equivalent_code import read_versions
 from tests import ROOT
+from tests.helpers.nightly import parametrize
 
 RELEASE = ROOT / "tests/stored_runs/release-0.7.0"  # one trial of every algorithm
 
@@ -92,6 +93,7 @@ def test_a_corrected_algorithm_merges_and_compare_names_only_it(tmp_path: Path) 
     assert "other code: quorum/zookeeper_fle.py" in notes
 
 
+@pytest.mark.nightly
 def test_a_built_in_that_is_named_by_its_module_is_not_taken_for_edited(tmp_path: Path) -> None:
     name = "algorithms.ring.ring:Ring"
     old = backdate(run_now(tmp_path / "old", name), "ring")
@@ -99,7 +101,7 @@ def test_a_built_in_that_is_named_by_its_module_is_not_taken_for_edited(tmp_path
     assert not list_edited(load_results(old), load_results(new), {name: name})
 
 
-@pytest.mark.parametrize("subclass", [False, True])
+@parametrize("subclass", [False], nightly=[True])
 def test_a_run_of_the_release_resumes(subclass: bool, tmp_path: Path) -> None:
     name = write_subclass(tmp_path, "ring") if subclass else "ring"
     run = backdate(run_now(tmp_path / "run", name), "ring")
@@ -107,7 +109,7 @@ def test_a_run_of_the_release_resumes(subclass: bool, tmp_path: Path) -> None:
     assert not read_manifest(run).earlier
 
 
-@pytest.mark.parametrize("subclass", [False, True])
+@parametrize("subclass", [False], nightly=[True])
 def test_a_run_of_a_corrected_algorithm_does_not_resume(subclass: bool, tmp_path: Path) -> None:
     name = write_subclass(tmp_path, "zookeeper_fle") if subclass else "zookeeper_fle"
     run = backdate(run_now(tmp_path / "run", name), "zookeeper_fle")
@@ -131,7 +133,7 @@ def store_reelection(run: Path, checksum: str | None) -> Path:
 
 
 @pytest.mark.filterwarnings("ignore::bench.errors.ElectionBenchWarning")  # about the repeated trials
-@pytest.mark.parametrize("subclass", [False, True])
+@parametrize("subclass", [False], nightly=[True])
 def test_reelection_is_part_of_an_algorithm_unless_a_run_lacks_its_checksum(subclass: bool, tmp_path: Path) -> None:
     name = write_subclass(tmp_path, "ring") if subclass else "ring"
     new = run_now(tmp_path / "new", name)

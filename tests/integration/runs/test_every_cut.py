@@ -15,6 +15,7 @@ def run_cuts(folder, **options):
     return eb.run(**(usual | options), profile="default", out=folder)
 
 
+@pytest.mark.nightly
 def test_the_sweep_finds_the_result_of_howard_and_abraham(tmp_path):
     run = run_cuts(tmp_path / "run", param=["raft.pre_vote=off,on", "raft.check_quorum=off,on"])
     bars = {bar.label: bar for bar in list_cut_charts(run.cuts)[0].bars}
@@ -30,11 +31,13 @@ def test_the_sweep_finds_the_result_of_howard_and_abraham(tmp_path):
     assert (run.folder / "figures" / "every_cut.svg").exists()
 
 
+@pytest.mark.nightly
 def test_raft_deadlocks_if_only_a_node_with_an_older_log_reaches_a_majority(tmp_path):
     (bar,) = list_cut_charts(run_cuts(tmp_path / "run", param="raft.behind=2").cuts)[0].bars
     assert bar.example.outcome == "no leader"
 
 
+@pytest.mark.nightly
 @pytest.mark.timing(reason="a node that the machine stalls is suspected, which disturbs its trial")
 def test_real_processes_agree_with_the_simulation_on_all_shapes_among_three(tmp_path):
     options = {"algorithms": "bully,raft", "nodes": 3, "faults": "cut:every,for=4s"}

@@ -11,6 +11,7 @@ from bench.regress.exact_checks import check_detection
 from bench.regress.process_parity import find_differences
 from tests.helpers.contests import SIM, SIX
 from tests.helpers.contests import run as run
+from tests.helpers.nightly import parametrize
 
 
 @pytest.mark.timing(reason="a stall of 200 ms would add a false suspicion")
@@ -23,6 +24,7 @@ def test_both_engines_handle_a_suspicion_in_the_same_order(algorithm):
         assert find_differences(processes, scenario, result.counts) == []
 
 
+@pytest.mark.usefixtures("no_events")
 def test_bully_saves_its_timeout_if_it_skips_suspects(run):
     trials = run(algorithms="bully", nodes=16, faults="leader-crash", param="bully.suspects=ask,skip")
     ask, skip = (rows.iloc[0] for _, rows in trials.groupby("parameters"))
@@ -31,7 +33,8 @@ def test_bully_saves_its_timeout_if_it_skips_suspects(run):
     assert ask["messages"] - skip["messages"] == 15
 
 
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
+@pytest.mark.usefixtures("no_events")
+@parametrize("engine", ["simulate"], nightly=["processes"])
 def test_the_winner_crashes_in_every_algorithm(run, engine):
     latency = SIM["latency"] if engine == "simulate" else ""
     trials = run(algorithms=SIX, nodes=5, faults="winner-crash", trials=1, engine=engine, latency=latency)
@@ -40,12 +43,14 @@ def test_the_winner_crashes_in_every_algorithm(run, engine):
     assert (trials["failover_s"] > 0).all()
 
 
+@pytest.mark.usefixtures("no_events")
 def test_later_elections_under_loss_do_not_lengthen_a_failover(run):
     trials = run(algorithms="bully", nodes=16, faults="leader-crash+loss:0.05")
     assert (trials["leaderless_s"] > trials["failover_s"]).any()
     assert trials["failover_time_s"].equals(trials["failover_s"])
 
 
+@pytest.mark.usefixtures("no_events")
 def test_crashes_are_spread_evenly_over_the_heartbeat_period(run):
     phases = [even_phase(rep) for rep in range(15)]
     assert sorted(phases) == [k / 16 for k in range(1, 16)]
@@ -54,6 +59,7 @@ def test_crashes_are_spread_evenly_over_the_heartbeat_period(run):
     assert trials.groupby(["algorithm", "n"])["detect_s"].median().tolist() == pytest.approx([0.225] * 8, abs=1e-3)
 
 
+@pytest.mark.usefixtures("no_events")
 def test_message_delays_are_the_hops_until_all_agree(run):
     trials = run(algorithms=SIX, nodes=16, faults="none", detector="perfect", trials=9)
     delays = trials.groupby("algorithm")["message_delays"].min().to_dict()

@@ -2,13 +2,11 @@
 
 from itertools import permutations
 
-import pytest
-
 from tests.helpers.nightly import parametrize
 from tests.helpers.option_pairs import TARGETS, is_dropped
 
 
-@pytest.mark.parametrize("name", TARGETS)
+@parametrize("name", ["simulate"], nightly=TARGETS)
 def test_pairs_of_options(name: str) -> None:
     target = TARGETS[name]
     dropped = [

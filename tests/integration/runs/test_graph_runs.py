@@ -46,6 +46,7 @@ def test_a_run_of_an_earlier_version_keeps_each_algorithms_own_links(tmp_path):
     check_resumed(settings, options, None)
 
 
+@pytest.mark.nightly
 def test_the_example_elects_the_centre_also_after_a_crash(tmp_path):
     path = DOCS / "programs" / "backbone.graphml"
     graph = nx.read_graphml(path)

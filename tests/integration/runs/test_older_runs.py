@@ -17,6 +17,7 @@ from bench.trial.row import SCHEMA
 from tests import ROOT
 from tests.helpers.commands import bench
 from tests.helpers.in_process import invoke, succeed
+from tests.helpers.nightly import parametrize
 from tests.helpers.stored_runs import STORED, copy_as_unedited, repeat_run
 
 RUNS = ROOT / "tests" / "stored_runs"
@@ -25,7 +26,7 @@ LONG_PAST = STORED[: SCHEMA - 2]
 NOTICE = "the suite has been corrected since this run"
 
 
-@pytest.mark.parametrize("stored", LONG_PAST, ids=lambda it: it.name)
+@parametrize("stored", LONG_PAST[-1:], nightly=LONG_PAST, ids=lambda it: it.name)
 def test_compare_is_inconclusive_and_names_the_replay(stored, tmp_path):
     today = repeat_run(stored, tmp_path / "today")
     for runs in ((stored, today), (today, stored)):
@@ -36,11 +37,13 @@ def test_compare_is_inconclusive_and_names_the_replay(stored, tmp_path):
         assert verdict.endswith(stored.name)
 
 
+@pytest.mark.nightly
 def test_two_long_past_runs_are_compared_only_within_one_schema(tmp_path):
     assert len(compare_runs(STORED[6], STORED[7]).gaps) == 1
     assert not compare_runs(STORED[6], shutil.copytree(STORED[6], tmp_path / "copy")).gaps
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("no_figures")
 def test_the_replay_of_a_long_past_run_can_be_compared(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -73,6 +76,7 @@ def test_a_resumed_run_keeps_its_long_past_trials_apart(tmp_path):
     assert own["fault"].nunique() == 2
 
 
+@pytest.mark.nightly
 def test_the_study_of_real_systems_keeps_its_command_and_pools_its_schemas():
     study = load_results(ROOT / "results" / "systems")
     assert format_repeat(study).endswith("run --profile systems-full")
@@ -120,6 +124,7 @@ def regress(tmp_path):
     return run
 
 
+@pytest.mark.nightly
 def test_a_baseline_from_before_0_5_0_is_inconclusive_until_it_is_updated(regress):
     done = regress(code=2)
     assert done.stdout.splitlines()[-1].startswith("INCONCLUSIVE")

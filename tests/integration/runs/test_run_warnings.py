@@ -4,6 +4,7 @@ import pytest
 
 from bench.runs.storage.reader import read_rows
 from tests.helpers.commands import bench
+from tests.helpers.nightly import parametrize
 
 
 def test_an_election_that_never_ends_is_named_in_run_and_trace(tmp_path):
@@ -27,12 +28,10 @@ def test_an_election_that_never_ends_is_named_in_run_and_trace(tmp_path):
         assert done.stderr.count(reason) == 1, done.stderr
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("name", "says"),
-    [
-        ("tests.helpers.nodes:Chatters", "it does not end: "),
-        ("tests.faulty_algorithms.false_claims:Idle", "no live node leads"),
-    ],
+    [("tests.faulty_algorithms.false_claims:Idle", "no live node leads")],
+    nightly=[("tests.helpers.nodes:Chatters", "it does not end: ")],
 )
 def test_a_failed_trial_says_what_happened(tmp_path, name, says):
     grid = (

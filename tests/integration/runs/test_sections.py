@@ -17,6 +17,7 @@ def write_profile(tmp_path, text: str) -> str:
     return str(tmp_path / "mine.toml")
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("few_figures")
 def test_a_simulation_that_is_named_main_stands_beside_the_real_processes(tmp_path):
     grids = 'section = "tables"\n[[also]]\nengine = "simulate"\nsection = "main"'

@@ -78,6 +78,7 @@ def test_an_older_run_without_checksums_goes_on(own: str, tmp_path: Path) -> Non
     assert "sources" not in msgspec.json.decode((out / "manifest.json").read_bytes())
 
 
+@pytest.mark.nightly
 def test_a_comparison_names_the_code_that_differs(tmp_path: Path) -> None:
     for name, checksum in (("base", "1"), ("pr", "2")):
         sources = {f"{name}/mine.py:Mine": {"mine.py": checksum, "rules.py": "0"}, "bully": {"bully.py": "0"}}
@@ -97,6 +98,7 @@ def test_the_manifest_has_the_revision_of_the_users_files(own: str, tmp_path: Pa
     assert list_revisions(settings) == {own: f"{head}+"}
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("key", "older", "change", "note"),
     [

@@ -4,14 +4,14 @@ import csv
 import json
 
 import election_bench as eb
-import pytest
 
 from bench.runs.merge import store_joined
 from tests.helpers.commands import bench
+from tests.helpers.nightly import parametrize
 from tests.helpers.property_runs import FITTEST, INFORMED, ON_RING, run
 
 
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
+@parametrize("engine", ["processes"], nightly=["simulate"])
 def test_each_winner_is_scored_by_its_value_also_in_a_rerun(tmp_path, engine):
     algorithms = [FITTEST, INFORMED, ON_RING, "bully"]
     results = run(tmp_path / "run", engine=engine, algorithms=algorithms, faults="none,leader-crash", delta="200ms")

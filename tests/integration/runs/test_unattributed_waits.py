@@ -63,11 +63,13 @@ def test_resume_and_replay_keep_the_clock(moved):
     assert not scenario.virtual_clock
 
 
+@pytest.mark.nightly
 def test_a_single_trial_and_a_benchmark_get_the_wall_clock_too():
     assert not run_one(ONE_TRIAL)[0].scenario.virtual_clock
     assert not run_cell(ONE_TRIAL)[1].virtual_clock
 
 
+@pytest.mark.nightly
 def test_a_wait_after_a_crash_is_found():
     own = f"{WAITING}:WaitingAfterCrash"
     assert list_moved(algorithms=own, nodes="3", faults="none,leader-crash") == (own,)
@@ -77,6 +79,7 @@ def test_a_wait_that_no_recorded_trial_has_moves_nothing():
     assert not list_moved(algorithms=f"{WAITING}:WaitingAtFirst", nodes="3")
 
 
+@pytest.mark.nightly
 def test_a_busy_machine_moves_no_algorithm_that_only_works():
     with crowded_core(busy_programs=2):
         assert not list_moved(algorithms=f"tests.user_algorithms.costly:Working,{WAITING}:WorkingInCommand", nodes="3")

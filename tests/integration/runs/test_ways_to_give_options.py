@@ -9,6 +9,7 @@ from bench.run_options import name_flag
 from bench.runs.storage.reader import read_rows
 from bench.trial.row import list_cells
 from tests.helpers.in_process import succeed
+from tests.helpers.nightly import parametrize
 from tests.helpers.option_values import OPTION_VALUES
 
 BASE = {"engine": "simulate", "algorithms": "bully,raft", "nodes": "8", "faults": "leader-crash", "trials": 2}
@@ -29,7 +30,13 @@ def read_cells(folder):
     return [list_cells(row) | {"run": ""} for row in read_rows(folder)]
 
 
-@pytest.mark.parametrize("case", CASES, ids=str)
+@pytest.mark.usefixtures("no_events")
+@parametrize(
+    "case",
+    [{"param": OPTION_VALUES["param"][0]}, {"faults": "leader-crash+loss:0.1", "loss": "0,0.05"}],
+    nightly=CASES,
+    ids=str,
+)
 def test_flags_a_profile_and_keywords_give_the_same_trials(case, tmp_path):
     options = BASE | case
     flags = [f"{name_flag(name)}={value}" for name, value in options.items()]

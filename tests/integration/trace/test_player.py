@@ -20,6 +20,7 @@ from bench.trial.events import EVENT_TEMPLATES, EventKind
 from bench.trial.row import Trial
 from tests import ROOT
 from tests.helpers.critical_paths import play as play_trial
+from tests.helpers.nightly import parametrize
 from tests.helpers.traces import BEATS, simulated
 
 
@@ -27,7 +28,7 @@ def count(play: Playback) -> int:
     return sum(flight.counts for flight in play.flights)
 
 
-@pytest.mark.parametrize("run", ["results/reference", "tests/stored_runs/classics"])
+@parametrize("run", ["tests/stored_runs/classics"], nightly=["results/reference"])
 def test_it_shows_as_many_messages_as_the_row_says(run: str) -> None:
     folder = ROOT / run
     trials = stored_events(folder)
@@ -185,8 +186,9 @@ def test_a_page_of_a_thousand_events_takes_less_than_100_kb() -> None:
     assert data[1].encode() == msgspec.json.encode(make_playback(log))
 
 
-def test_a_film_is_small_and_the_same_each_time() -> None:
-    log = simulated("chang_roberts", 3, "none")
+@parametrize("nodes", [2], nightly=[3])
+def test_a_film_is_small_and_the_same_each_time(nodes: int) -> None:
+    log = simulated("chang_roberts", nodes, "none")
     data = render_gif(log)
     assert render_gif(log) == data
     with Image.open(io.BytesIO(data)) as film:

@@ -26,6 +26,7 @@ from bench.trace.spans import Span, list_spans
 from bench.trial.events import Event, Log, decode_events, encode_events
 from bench.trial.measure_row import make_row
 from tests.helpers.commands import bench
+from tests.helpers.nightly import parametrize
 from tests.helpers.traces import BEATS, FAULTS, plan_trial, real, simulated
 
 
@@ -128,7 +129,7 @@ def test_a_log_that_is_too_long_keeps_its_beginning(engine: LauncherClient, monk
     assert theirs.left_out > 0
 
 
-@pytest.mark.parametrize("engine_name", ["simulate", "processes"])
+@parametrize("engine_name", ["simulate"], nightly=["processes"])
 def test_a_run_keeps_the_events_that_are_shown_and_every_violation(tmp_path: Path, engine_name: str) -> None:
     out = tmp_path / "run"
     words = (
@@ -365,6 +366,7 @@ def test_the_diagram_shows_what_happened() -> None:
     assert [band.kind for band in twice.bands if band.kind != "silence"] == ["set-up", "cut", "cut"]
 
 
+@pytest.mark.nightly
 def test_a_diagram_is_repeatable_and_an_empty_one_is_drawn(tmp_path: Path) -> None:
     for name in ("one.svg", "one.png", "two.svg", "two.png"):
         save_figure(plot_space_time(simulated("chang_roberts", 3, "leader-crash")), tmp_path / name)

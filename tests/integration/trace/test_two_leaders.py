@@ -5,7 +5,7 @@ from itertools import pairwise
 from pathlib import Path
 
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 from matplotlib.figure import Figure
 from msgspec.structs import replace
@@ -28,6 +28,7 @@ from bench.verify.counterexample import make_counterexample_log
 from bench.verify.replay_walk_shrink import follow_schedule
 from tests.helpers.critical_paths import play
 from tests.helpers.fake_runs import read
+from tests.helpers.nightly import parametrize
 from tests.helpers.process_trials import LEASE
 from tests.helpers.state_spaces import make
 from tests.helpers.timelines import draw_timeline, plan_timeline
@@ -67,13 +68,7 @@ def measure_overlap_ms(playback, end_ms):
     return sum(length for it, length in zip(playback.leaderships, lengths, strict=True) if it.name)
 
 
-@settings(max_examples=25)
-@given(st.sampled_from(ALGORITHMS), FAULTS, st.integers(0, 9))
-@example("raft", "pause:leader,for=1s", 0)
-@example("raft", "partition:leader-alone,for=1s", 0)
-@example("raft", OUTLASTS_SUCCESSOR, 0)
-@example("bully", "partition:leader-alone,for=1s", 0)
-def test_the_player_has_the_two_leaders_of_the_row(algorithm, fault, rep):
+def check_player(algorithm, fault, rep=0):
     execution, row, log = simulate(algorithm, fault, rep)
     playback = make_playback(replace(log, overlap_s=None))  # from the events alone
     shown_ms = measure_overlap_ms(playback, (execution.end - execution.began) / 1e6)
@@ -93,6 +88,22 @@ def test_the_player_has_the_two_leaders_of_the_row(algorithm, fault, rep):
     if row.overlap_s:
         (name,) = names
         assert f"{name} for {format_ms(row.overlap_s)} ms." in playback.steps[-1].text.lower()
+
+
+@parametrize(
+    ("algorithm", "fault"),
+    [("raft", OUTLASTS_SUCCESSOR), ("bully", "partition:leader-alone,for=1s")],
+    nightly=[("raft", "pause:leader,for=1s"), ("raft", "partition:leader-alone,for=1s")],
+)
+def test_the_player_has_the_two_leaders_of_the_row(algorithm, fault):
+    check_player(algorithm, fault)
+
+
+@pytest.mark.nightly
+@settings(max_examples=25)
+@given(st.sampled_from(ALGORITHMS), FAULTS, st.integers(0, 9))
+def test_the_player_has_the_two_leaders_of_any_row(algorithm, fault, rep):
+    check_player(algorithm, fault, rep)
 
 
 def test_the_player_says_when_the_only_leader_has_no_quorum():
@@ -158,14 +169,10 @@ def test_an_overlap_has_a_step_although_the_handler_that_ends_it_began_first():
     assert [(it.step, it.leaders) for it in make_playback(log).leaderships[2:]] == [(3, (1, 2)), (4, (2,))]
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("algorithm", "engine", "late", "names"),
-    [
-        (LEASE, "processes", 30, []),
-        (LEASE, "processes", 10, ["split brain"]),
-        (LEASE, "simulate", 30, ["split brain"]),
-        ("bully", "processes", 30, ["split brain"]),
-    ],
+    [(LEASE, "processes", 30, []), (LEASE, "simulate", 30, ["split brain"])],
+    nightly=[(LEASE, "processes", 10, ["split brain"]), ("bully", "processes", 30, ["split brain"])],
 )
 def test_only_a_lease_on_real_processes_ends_when_its_timer_is_due(algorithm, engine, late, names):
     log = write_log(

@@ -22,6 +22,7 @@ from bench.trial.events import WrongStep, decode_events, encode_events, make_log
 from bench.trial.measure_row import make_row
 from bench.trial.row import DEADLOCK
 from tests.helpers.deadlocks import DEADLOCKS
+from tests.helpers.nightly import parametrize
 from tests.helpers.pulse_trials import scene
 from tests.helpers.traces import simulated
 
@@ -85,19 +86,26 @@ def log():
 
 @pytest.mark.parametrize(
     "engine",
-    ["simulate", pytest.param("processes", marks=pytest.mark.timing(reason="the fault must precede a timer"))],
+    [
+        "simulate",
+        pytest.param(
+            "processes", marks=[pytest.mark.nightly, pytest.mark.timing(reason="the fault must precede a timer")]
+        ),
+    ],
 )
-@pytest.mark.parametrize(
+@parametrize(
     ("algorithm", "fault", "expected"),
     [
+        ("Instant", PAUSE, ["two leaders in one election: node 1 resumes as leader, but node 2 has won election 1"]),
+        ("Lease", "observe:for=1500ms", ["two leaders at the same time: node 2 elects 2 while node 1 still leads"]),
+        ("Eventual", PAUSE, []),
+    ],
+    nightly=[
         ("Ever", CRASH, [ELECTS]),
         ("Ever", PAUSE, [ELECTS]),
         ("Instant", CRASH, []),
         ("Instant", "observe:for=1500ms", [ELECTS]),
-        ("Instant", PAUSE, ["two leaders in one election: node 1 resumes as leader, but node 2 has won election 1"]),
-        ("Lease", "observe:for=1500ms", ["two leaders at the same time: node 2 elects 2 while node 1 still leads"]),
         ("Lease", PAUSE, ["two leaders at the same time: node 1 resumes as leader while node 2 still leads"]),
-        ("Eventual", PAUSE, []),
     ],
 )
 def test_the_marks_agree_with_the_monitor(engine, algorithm, fault, expected):

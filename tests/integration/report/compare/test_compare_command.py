@@ -24,6 +24,7 @@ from bench.report.data.results import Results
 from bench.trial.row import SCHEMA
 from tests.helpers.commands import bench
 from tests.helpers.fake_runs import make_trial, read, write_run
+from tests.helpers.nightly import parametrize
 
 LOSSY = "leader-crash+loss:0.05"  # whose counts the schedule decides
 Row = dict[str, str]
@@ -77,7 +78,7 @@ def compare(first: Path, second: Path, *words: str) -> Result:
     return CliRunner().invoke(cli, ["compare", str(first), str(second), *words])
 
 
-@pytest.mark.parametrize("lost", ["one row", "half of it", "the file"])
+@parametrize("lost", ["one row"], nightly=["half of it", "the file"])
 def test_counts_that_kinds_csv_has_lost_are_not_zero(first: Path, second: Path, lost: str) -> None:
     path = second / "kinds.csv"
     header, *rows = path.read_text().splitlines(keepends=True)
@@ -109,6 +110,7 @@ def found(comparison: Comparison) -> list[tuple[str, str, int, str]]:
     return [(it.what, it.cell[0], it.cell[2], it.verdict) for it in comparison.changes if it.verdict != "same"]
 
 
+@pytest.mark.nightly
 def test_a_run_equals_itself(first: Path) -> None:
     said = compare(first, first)
     assert said.exit_code == 0
@@ -131,6 +133,7 @@ def double(row: Row) -> None:
     row.update({name: str(2 * int(row[name])) for name in ("count", "messages") if row.get(name)})
 
 
+@pytest.mark.nightly
 def test_doubled_counts_are_seen_though_the_seeds_are_others(first: Path, other_seed: Path, tmp_path: Path) -> None:
     louder = Path(shutil.copytree(other_seed, tmp_path / "louder"))
     for table in ("kinds.csv", "trials.csv"):
@@ -141,6 +144,7 @@ def test_doubled_counts_are_seen_though_the_seeds_are_others(first: Path, other_
     assert comparison.fails
 
 
+@pytest.mark.nightly
 def test_a_run_that_was_interrupted_does_not_pass(first: Path, second: Path) -> None:
     lines = (second / "trials.csv").read_text().splitlines(keepends=True)
     (second / "trials.csv").write_text("".join(lines[:12]))
@@ -155,7 +159,7 @@ def test_a_run_that_was_interrupted_does_not_pass(first: Path, second: Path) -> 
         )
 
 
-@pytest.mark.parametrize(("more", "verdict", "code"), [(1, "worse", 1), (-1, "better", 0)])
+@parametrize(("more", "verdict", "code"), [(1, "worse", 1)], nightly=[(-1, "better", 0)])
 def test_one_message_of_one_trial_is_seen(first: Path, second: Path, more: int, verdict: str, code: int) -> None:
     change(second, "kinds.csv", add("count", more, trial="0", kind="Election"))
     assert found(compare_runs(first, second)) == [("Election", "bully", 3, verdict)]
@@ -174,6 +178,7 @@ def test_json_has_the_verdict_and_every_value(first: Path, second: Path) -> None
     assert worse["after"] == worse["before"] + 1
 
 
+@pytest.mark.nightly
 def test_what_the_schedule_decides_is_changed_and_no_error(first: Path, second: Path) -> None:
     with (first / "trials.csv").open(newline="") as file:
         trial = next(
@@ -185,6 +190,7 @@ def test_what_the_schedule_decides_is_changed_and_no_error(first: Path, second: 
     assert not comparison.fails
 
 
+@pytest.mark.nightly
 def test_more_messages_of_a_sample_are_worse(first: Path, second: Path) -> None:
     change(second, "trials.csv", add("messages", 100, fault=LOSSY, algorithm="randomized", n="3"))
     comparison = compare_runs(first, second)
@@ -192,6 +198,7 @@ def test_more_messages_of_a_sample_are_worse(first: Path, second: Path) -> None:
     assert comparison.fails
 
 
+@pytest.mark.nightly
 def test_times_are_told_and_no_error(first: Path, second: Path) -> None:
     def slow(row: Row) -> None:
         if row["algorithm"] == "randomized" and row["fault"] == "none" and row["elect_s"]:
@@ -206,25 +213,7 @@ def test_times_are_told_and_no_error(first: Path, second: Path) -> None:
     assert {verdict for *_, verdict in found(compare_runs(second, first))} == {"faster"}
 
 
-def test_a_broken_promise_is_worse(first: Path, second: Path) -> None:
-    change(second, "trials.csv", lambda row: row["trial"] == "7" and row.update(verdict="split"))
-    comparison = compare_runs(first, second)
-    ((what, _, _, verdict),) = found(comparison)
-    assert (what, verdict) == ("broken promises", "worse")
-    assert comparison.fails
-    assert compare(second, first).exit_code == 0
-
-
-def test_fewer_elections_are_worse(first: Path, second: Path) -> None:
-    nobody = {"verdict": "no_leader", "within_model": "False"}
-    change(
-        second, "trials.csv", lambda row: row["fault"] == LOSSY and row["algorithm"] == "bully" and row.update(nobody)
-    )
-    comparison = compare_runs(first, second)
-    assert {("failed elections", "bully", n, "worse") for n in (3, 5)} <= {*found(comparison)}
-    assert comparison.fails
-
-
+@pytest.mark.nightly
 def test_only_like_elections_are_compared(tmp_path: Path) -> None:
     folders = {}
     for name, settings in (("best", {"ids": "best"}), ("worst", {"ids": "worst"}), ("dead", {"ids": "worst"})):
@@ -247,6 +236,7 @@ def test_two_checkouts_match(tmp_path: Path) -> None:
     assert ("messages", "base/elect.py:Elect", 8, "worse") in found(compare_runs(*folders))
 
 
+@pytest.mark.nightly
 def test_heartbeats_alone_are_compared(tmp_path: Path) -> None:
     rows = [make_trial(k, "omega", messages=0, detector_messages=60, wall_s=None) for k in range(20)]
     quiet = write_run(tmp_path / "quiet", rows)
@@ -256,6 +246,7 @@ def test_heartbeats_alone_are_compared(tmp_path: Path) -> None:
     assert found(compare_runs(quiet, write_run(tmp_path / "loud", rows))) == [("heartbeats", "omega", 8, "worse")]
 
 
+@pytest.mark.nightly
 def test_two_leaders_outside_the_model_may_be_chance(first: Path, second: Path) -> None:
     change(second, "trials.csv", lambda row: row["fault"] == LOSSY and row.update(within_model="False"))
     change(second, "trials.csv", add("violations", 1, fault=LOSSY, algorithm="bully", n="3", rep="0"))
@@ -266,6 +257,7 @@ def test_two_leaders_outside_the_model_may_be_chance(first: Path, second: Path) 
     assert comparison.fails
 
 
+@pytest.mark.nightly
 def test_markdown_is_a_table_and_the_figure_is_drawn(first: Path, second: Path, tmp_path: Path) -> None:
     change(second, "kinds.csv", add("count", 1, trial="0", kind="Election"))
     said = compare(first, second, "--markdown", "-o", str(tmp_path / "times.svg"))

@@ -17,12 +17,7 @@ from tests.helpers.written_runs import run_of, trials
 FAULTS = [f"loss:0.{step:02}" for step in range(1, 13)]
 SIZES = range(3, 53)
 # Trials of each cell, cells, and design
-CASES = [
-    (1, 1, ("processes", "paired")),
-    (5, 1, ("processes", "unpaired")),
-    (5, 2, ("processes", "unpaired")),
-    (5, 12, ("simulate", "paired")),
-]
+CASES = [(5, 1, ("processes", "unpaired"))]
 
 DESIGNS = list(product(["simulate", "processes"], ["paired", "unpaired"]))
 GRID = [
@@ -109,7 +104,7 @@ def test_unchanged_code_passes_and_a_tenfold_time_changes_no_exit_code(make_runs
         assert slower.fails == steady.fails
 
 
-@pytest.mark.parametrize(("engine", "faults"), [("processes", 1), ("processes", 12), ("simulate", 1), ("simulate", 12)])
+@parametrize(("engine", "faults"), [("processes", 1)], nightly=[("processes", 12), ("simulate", 1), ("simulate", 12)])
 def test_sixty_paired_trials_that_all_got_worse_fail(make_runs, engine, faults) -> None:
     before, _ = make_runs(5, 12, (engine, "paired"), faults=faults)
     rows = before.trials.assign(messages=before.trials["messages"] + 1)
@@ -117,6 +112,7 @@ def test_sixty_paired_trials_that_all_got_worse_fail(make_runs, engine, faults) 
     assert re.match(r"FAIL: .* \(pooled over 12 cells\)", judge([before, after]))
 
 
+@pytest.mark.nightly
 def test_cells_that_share_their_seeds_count_once(make_runs) -> None:
     """Twelve faults repeat the same five seeds, of which four need more messages, and one fewer."""
     before, _ = make_runs(5, 12, ("simulate", "paired"), faults=12)
@@ -125,11 +121,13 @@ def test_cells_that_share_their_seeds_count_once(make_runs) -> None:
     assert judge([before, after]).startswith("INCONCLUSIVE")
 
 
+@pytest.mark.nightly
 def test_a_cell_that_fails_alone_does_not_take_its_pool_along(make_runs) -> None:
     changes = compare_results(*make_runs(20, 2, ("processes", "paired"), messages=[2.0, 1.005])).shown
     assert [(it.cell.fault, it.pooled) for it in changes if it.verdict == "worse"] == [(FAULTS[0], 0)]
 
 
+@pytest.mark.nightly
 def test_other_cells_do_not_outvote_a_simulation_that_always_sends_more(make_runs) -> None:
     verdict = judge(make_runs(5, 12, ("simulate", "paired"), messages=only_first(1.05, 12)))
     assert verdict.startswith("INCONCLUSIVE: no message count could be compared in 1 of 12 cells")

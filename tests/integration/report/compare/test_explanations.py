@@ -11,6 +11,7 @@ from bench.report.compare.output import judge_comparison
 from bench.report.compare.paired_cells import overlay_runs
 from tests.helpers.compared_runs import judge_latencies, times, two_runs, with_kinds
 from tests.helpers.fake_runs import HEARTBEAT
+from tests.helpers.nightly import parametrize
 from tests.helpers.written_runs import SIMULATED, plain, run_of, system_trials, trials
 
 APART = 2 / 12870  # the p-value of two such samples: they are among C(16, 8) orders
@@ -122,10 +123,10 @@ def test_counts_that_the_schedule_decides_are_samples(tmp_path) -> None:
     assert (comparison.fails, comparison.notes) == (True, [])
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("after", "verdicts"),
-    [
-        ({"Y": [9], "X": [5]}, {"X": "same", "Y": "same"}),
+    [({"Y": [9], "X": [5]}, {"X": "same", "Y": "same"})],
+    nightly=[
         ({"X": [6], "Y": [2]}, {"X": "worse", "Y": "better"}),
         ({"X": [5], "B": [9], "Y": [1]}, {"X": "same", "B": "same", "Y": "worse"}),
         ({"X": [5]}, {"X": "same", "B": "better"}),
@@ -156,6 +157,7 @@ def test_a_run_does_not_pass_against_its_copy(tmp_path) -> None:
     assert compare_results(before, replace(after, manifest={"created": "Tuesday"})).gaps == []
 
 
+@pytest.mark.nightly
 def test_skipped_trials_hide_neither_an_interruption_nor_a_missing_cell(tmp_path) -> None:
     whole = run_of(tmp_path / "whole", trials("a", count=8), trials("b", count=8))
     part = replace(run_of(tmp_path / "part", trials("a", count=8)), manifest={"finished": True, "skipped": ["b"]})
@@ -165,6 +167,7 @@ def test_skipped_trials_hide_neither_an_interruption_nor_a_missing_cell(tmp_path
     assert gap.startswith("part was interrupted")
 
 
+@pytest.mark.nightly
 def test_invalid_trials_pass_only_if_they_hide_no_change(tmp_path) -> None:
     error = {"stop": "error", "verdict": "unknown", "error": "it did not start"}
     run = run_of(tmp_path / "run", system_trials("etcd", leaderless_s=0.0), system_trials("zookeeper", **error))
@@ -174,6 +177,7 @@ def test_invalid_trials_pass_only_if_they_hide_no_change(tmp_path) -> None:
     assert compare_results(invalid, invalid).gaps == ["a run has no valid trial in 1 of 1 cells"]
 
 
+@pytest.mark.nightly
 def test_the_notes_name_all_else_that_differs(tmp_path) -> None:
     def run(name, rows, load, **more):
         mine = f"{name}/mine.py:Mine"
@@ -208,12 +212,12 @@ def test_the_notes_name_all_else_that_differs(tmp_path) -> None:
     assert (comparison.manifest, comparison.labels) == (after.metadata, {"old/mine.py:Mine": "The new one"})
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("columns", "reason"),
-    [
+    [({"dead": "0"}, r"cannot be compared, because --dead differs \(none in old, 0 in new\)")],
+    nightly=[
         ({"n": 4}, "have no algorithm, size and fault in common"),
         ({"fault": "loss:0.1"}, "cannot be compared, because their faults differ: first election; loss:0.1"),
-        ({"dead": "0"}, r"cannot be compared, because --dead differs \(none in old, 0 in new\)"),
         (
             {"parameters": "victory=wait"},
             "cannot be compared, because bully has other parameters: the defaults; victory=wait; "
@@ -238,6 +242,7 @@ def test_an_older_run_is_laid_under_the_same_elections_on_the_same_engine(tmp_pa
         overlay_runs(newer, older.select(older.trials["algorithm"] == "bully"))
 
 
+@pytest.mark.nightly
 def test_the_delta_of_a_cell_that_is_not_compared_gets_no_note(tmp_path) -> None:
     shared = trials("bully", delta_s=0.001)
     before = run_of(tmp_path / "old", shared)
@@ -245,6 +250,7 @@ def test_the_delta_of_a_cell_that_is_not_compared_gets_no_note(tmp_path) -> None
     assert not [note for note in compare_results(before, after).notes if "delta" in note]
 
 
+@pytest.mark.nightly
 def test_a_pass_counts_the_message_types_that_rose_within_noise(tmp_path) -> None:
     run = run_of(tmp_path / "run", trials(fault="loss:0.1", seed=[*range(13)], **SIMULATED))
     after = {"Rose": [6] * 3 + [5] * 10, "Fell": [4] * 3 + [5] * 10}

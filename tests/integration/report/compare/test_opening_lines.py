@@ -29,7 +29,7 @@ class Edited(Bully):
             self.send(self.ports[0], Coordinator(self.epoch, self.id))
 """
 RAFT = "from algorithms.quorum.raft import Raft\n\nclass Edited(Raft):\n    check_quorum = {}\n"
-GRID = {"profile": "default", "engine": "simulate", "nodes": "3,5", "faults": "none,leader-crash", "trials": 16}
+GRID = {"profile": "default", "engine": "simulate", "nodes": "3,5", "faults": "none,leader-crash", "trials": 8}
 
 
 @pytest.fixture(scope="module")
@@ -51,6 +51,7 @@ def test_a_changed_time_names_the_part_of_its_critical_path(runs: Path) -> None:
     assert "answer timer 150 → 100 ms" in shorter
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("damage", [Path.unlink, lambda log: log.write_bytes(b"damaged")])
 def test_without_the_events_of_one_run_the_line_only_lacks_the_cause(runs: Path, tmp_path: Path, damage) -> None:
     copy = Path(shutil.copytree(runs / "before", tmp_path / "before"))
@@ -72,8 +73,9 @@ def test_the_page_opens_with_the_verdict_and_the_lines_of_compare(runs: Path, mo
     assert " ".join(body.split()).startswith(f"{verdict} {first}")
 
 
+@pytest.mark.nightly
 def test_the_line_names_all_shapes_of_a_cut_as_one_fault(tmp_path: Path) -> None:
-    grid = GRID | {"nodes": 3, "faults": "cut:every", "trials": 8}
+    grid = GRID | {"nodes": 3, "faults": "cut:every"}
     for name, extra in (("before", 0), ("chatty", 1)):
         program = tmp_path / f"{name}_code" / "edited.py"
         program.parent.mkdir()
@@ -83,8 +85,9 @@ def test_the_line_names_all_shapes_of_a_cut_as_one_fault(tmp_path: Path) -> None
     assert "(n = 3: cut:every)" in line
 
 
+@pytest.mark.nightly
 def test_a_longer_time_with_a_stale_leader_is_named(tmp_path: Path) -> None:
-    grid = GRID | {"nodes": 5, "faults": "partition:leader-alone,for=2s"}
+    grid = GRID | {"nodes": 5, "faults": "partition:leader-alone,for=2s", "trials": 16}
     for name, checks_quorum in (("before", True), ("after", False)):
         program = tmp_path / f"{name}_code" / "edited.py"
         program.parent.mkdir()

@@ -10,6 +10,7 @@ from bench.report.compare.paired_cells import overlay_runs, pair_algorithms
 from bench.report.data.condition_keys import ConditionKey, key_across_runs
 from bench.report.page.all_cells import tabulate_everything
 from tests.helpers.fake_runs import read_lines
+from tests.helpers.nightly import parametrize
 from tests.helpers.written_runs import SIMULATED, run_of, trials
 
 
@@ -23,6 +24,7 @@ def test_a_baseline_has_the_same_parameters_and_fault_however_they_are_written(t
     assert list_column(overlay_runs(newer, older), "Messages, before") == ["—", "7"]
 
 
+@pytest.mark.nightly
 def test_unchanged_code_shows_no_change_if_the_newer_run_has_more_conditions(tmp_path):
     options = {"algorithms": "chang_roberts", "nodes": 6, "faults": "none", "trials": 3, "engine": "simulate"}
     older = api.run(profile="pipes", ids="worst", out=tmp_path / "old", **options)
@@ -31,7 +33,7 @@ def test_unchanged_code_shows_no_change_if_the_newer_run_has_more_conditions(tmp
     assert list_column(both, "Messages, before") == []
 
 
-@pytest.mark.parametrize(("seed", "verdict"), [(1, "INCONCLUSIVE"), (2, "PASS")])
+@parametrize(("seed", "verdict"), [(1, "INCONCLUSIVE")], nightly=[(2, "PASS")])
 def test_the_verdict_says_that_simulated_trials_were_not_paired(tmp_path, seed, verdict):
     def simulate(name, run_seed, first):
         rows = trials("a.py:A", seed=[*range(first, first + 8)], **SIMULATED)
@@ -42,10 +44,10 @@ def test_the_verdict_says_that_simulated_trials_were_not_paired(tmp_path, seed, 
     assert "paired" in line
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("names", "aliases"),
-    [
-        (["b.py:Y", "a.py:X"], {"a.py:X": "a.py:A", "b.py:Y": "b.py:B"}),
+    [(["b.py:Y", "a.py:X"], {"a.py:X": "a.py:A", "b.py:Y": "b.py:B"})],
+    nightly=[
         (["y.py:B", "x.py:A"], {"x.py:A": "a.py:A", "y.py:B": "b.py:B"}),
         (["x.py:X", "b.py:B"], {"x.py:X": "a.py:A", "b.py:B": "b.py:B"}),
         (["ring", "b.py:B"], {"b.py:B": "b.py:B"}),

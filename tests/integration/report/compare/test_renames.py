@@ -7,6 +7,7 @@ import pytest
 from bench import api
 from bench.report.compare.by_algorithm import describe_algorithms
 from bench.report.compare.compare import compare_results
+from tests.helpers.nightly import parametrize
 
 CIRCLE = """
 from election_bench import NEXT, Announcement, Message, Model, Node
@@ -70,13 +71,13 @@ def before(tmp_path_factory):
 
 
 # With another seed, no trials are paired, and only their places identify the types
-@pytest.mark.parametrize("seed", [1, 2])
-@pytest.mark.parametrize(
+@parametrize("seed", [1], nightly=[2])
+@parametrize(
     ("edits", "cause"),
-    [
+    [(OFFER | PAUSE | LONGER, "pause timer (was warmup timer) 25.0 → 150 ms")],
+    nightly=[
         (OFFER | LONGER, "warmup timer 25.0 → 150 ms"),
         (OFFER | RESULT | LONGER, "warmup timer 25.0 → 150 ms"),
-        (OFFER | PAUSE | LONGER, "pause timer (was warmup timer) 25.0 → 150 ms"),
         (OFFER | RESULT | PAUSE | SECOND_LAP, "Offer hops 240 → 480 ms (×12 → ×24)"),
     ],
 )
@@ -85,6 +86,7 @@ def test_the_cause_of_a_longer_time_is_no_rename(before, tmp_path, edits, cause,
     assert any(line.endswith(f": {cause}") for line in lines), lines
 
 
+@pytest.mark.nightly
 def test_the_type_that_grew_is_named_and_not_a_larger_one_that_was_renamed(before, tmp_path):
     thrice = {"self.send(NEXT, Won(self.id))": "[self.send(NEXT, Won(self.id)) for _ in range(3)]"}
     comparison = compare_results(before, run_edited(tmp_path, OFFER | thrice, seed=2))

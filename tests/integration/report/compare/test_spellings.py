@@ -14,6 +14,7 @@ from bench.report.compare.comparison import Difference
 from bench.report.compare.paired_cells import overlay_runs
 from bench.report.data.load import load_results
 from bench.report.page.html_report import build_report
+from tests.helpers.nightly import parametrize
 
 USUAL = {"algorithms": "bully", "nodes": 4, "faults": "leader-crash", "trials": 2, "engine": "simulate"}
 MINE = """
@@ -67,13 +68,13 @@ def check_pooled(first, second):
     assert [len(rows) for rows in load_results(first.folder, second.folder).cell_rows.values()] == [4]
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("option", "one", "other", "more"),
-    [
+    [("faults", "loss:1%+leader-crash", "crash:leader+loss:0.010", {})],
+    nightly=[
         ("faults", "leader-crash", "crash:leader", {}),
         ("faults", "leader-crash", "crash:leader", {"ids": "worst"}),
         ("faults", "crash-recover:after=1s", "crash:leader,for=1000ms", {}),
-        ("faults", "loss:1%+leader-crash", "crash:leader+loss:0.010", {}),
         ("faults", "delay:zones.toml", "delay:./zones.toml", {}),
         ("latency", None, "0.02s", {}),
         ("latency", "0", "0ms", {}),
@@ -102,6 +103,7 @@ def test_two_spellings_are_paired_and_pooled(option, one, other, more):
     check_pooled(*runs)
 
 
+@pytest.mark.nightly
 def test_a_class_is_the_algorithm_of_its_file(monkeypatch):
     monkeypatch.syspath_prepend(Path.cwd())
     try:
@@ -112,12 +114,12 @@ def test_a_class_is_the_algorithm_of_its_file(monkeypatch):
     check_pooled(*runs)
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("option", "one", "other", "more"),
-    [
+    [("param", None, "Mine.wait=250ms", OWN)],
+    nightly=[
         ("detector", None, "heartbeat:probe=all,period=50ms,timeout=0.25s", {}),
         ("param", "raft.timeout=10", "raft.timeout=500ms", RAFT),
-        ("param", None, "Mine.wait=250ms", OWN),
         ("detector", "perfect", "heartbeat:direct", RAFT),
     ],
 )
@@ -125,18 +127,17 @@ def test_runs_are_paired_by_what_their_options_come_to(option, one, other, more)
     check_paired(*run_both(option, one, other, more))
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("option", "one", "other", "more"),
-    [
+    [("faults", "delay:zones.toml", "delay:far/zones.toml", {}), ("param", None, "Mine.wait=6", OWN)],
+    nightly=[
         ("faults", "partition:leader-alone", "cut:leader", {}),
         ("faults", "partition:leader-alone", "cut:leader", RAFT),
         ("faults", "loss:0.01", "loss:0.01,on=all", {}),
-        ("faults", "delay:zones.toml", "delay:far/zones.toml", {}),
         ("latency", "zones.toml", "far/zones.toml", {}),
         ("detector", None, "heartbeat:probe=all,period=40ms", {}),
         ("detector", "perfect", "heartbeat", {}),
         ("ids", "ascending", "1,2,3,5", {}),
-        ("param", None, "Mine.wait=6", OWN),
         ("param", "raft.timeout=10", "raft.timeout=400ms", RAFT),
     ],
 )
@@ -147,6 +148,7 @@ def test_cells_that_differ_stay_apart(option, one, other, more):
     assert len(load_results(first.folder, second.folder).cell_rows) == 2
 
 
+@pytest.mark.nightly
 def test_a_typed_value_is_not_taken_for_a_default_that_was_edited():
     Path("far/spelt.py").write_text(MINE.replace("number(5", "number(9"))
     edited = {"algorithms": "far/spelt.py"}
@@ -167,11 +169,13 @@ def test_a_crash_among_several_initiators_does_not_split_their_cell():
     assert (set(results.trials["starts"]), len(results.cell_rows)) == ({"one", "some"}, 1)
 
 
+@pytest.mark.nightly
 def test_a_sweep_keeps_the_point_that_another_spelling_shares():
     results = run("a", nodes=5, faults="leader-crash,crash:leader,followers=0..1")
     assert set(results.trials["fault_spec"]) == {"crash:leader,followers=0", "crash:leader,followers=1"}
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("named", "spelt"), [("leader-crash", "crash:leader"), ("crash-recover:after=1s", "crash:leader,for=1s")]
 )

@@ -25,6 +25,7 @@ def test_time_leads_if_the_cores_do_not_change_the_messages(tmp_path):
     assert set(api.table(results)["measure"]) == {"latency"}
 
 
+@pytest.mark.nightly
 def test_a_summary_is_about_random_ids_if_those_ran(tmp_path):
     results = simulate(tmp_path, ids="worst,best,random")
     assert [section.conditions.has_random_ids for section in list_sheets(results.textbook)[0].leading] == [True]

@@ -6,6 +6,7 @@ from bench.report.data.load import load_results
 from bench.report.page.page_folds import collect_folded_tables
 from bench.report.text.markdown_summary import list_markdown_parts
 from bench.trial.labels import MAJORITY
+from tests.helpers.nightly import parametrize
 from tests.helpers.written_reports import CRASH, ISOLATED, SPLIT, TEXTBOOK, say
 from tests.helpers.written_runs import FAILED, SIMULATED, served, trials
 
@@ -31,7 +32,7 @@ def test_declaring_a_quorum_does_not_clear_an_algorithm(tmp_path):
     assert said["Uniqueness"] == "Leader isolated for 1 s: declared had a stale leader."
 
 
-@pytest.mark.parametrize("split", [(0.1, 0.2), (0.2,), (0, 0.1, 0.2)])
+@parametrize("split", [(0.1, 0.2)], nightly=[(0.2,), (0, 0.1, 0.2)])
 def test_two_leaders_that_take_clock_drift_are_not_blamed_on_the_partition(tmp_path, split):
     cells = []
     for drift in (0, 0.1, 0.2):

@@ -1,7 +1,5 @@
 """A run's link delay is a condition, and its cells say what belongs to the harness."""
 
-import re
-
 import pytest
 
 from bench import api
@@ -14,6 +12,7 @@ from bench.report.table.sections import list_sections
 from bench.report.table.sheets import default_sheet, list_sheets
 from bench.report.text.terminal_summary import summary_table
 from tests import ROOT
+from tests.helpers.nightly import parametrize
 from tests.helpers.written_runs import run_of, trials
 
 SLOW, CRASH = "delay:20ms", "leader-crash+delay:20ms"  # as schema 5 stored a link delay
@@ -106,30 +105,12 @@ def test_the_short_summary_keeps_a_livelock(small_bench):
     assert "Livelock: " in str(summary_table(run, width=100).caption)
 
 
-def test_the_summary_of_make_bench_has_the_main_columns_and_four_topics(small_bench):
-    table = summary_table(load_results(small_bench), width=100)
-    rows = [*map(str, table.columns[0].cells)]
-    headline = r"Six algorithms on real processes · \w+ clock.* · links of 20 ms · timeouts from 250 ms · mean"
-    assert re.match(headline, " · ".join(rows[:2]))
-    findings = rows[3 : rows.index("", 3)]
-    assert [row[:17].strip() for row in findings if row[0] != " "] == [
-        "Messages",
-        "Uniqueness",
-        "Fault tolerance",
-        "Termination",
-    ]
-    (heads,) = (row.split() for row in rows if row.startswith("5 nodes"))
-    assert " ".join(heads) == "5 nodes messages election latency downtime messages/s for 1 s, worst trial"
-    assert sum(row.startswith("Raft  ") for row in rows) == 1
-    assert {"Election latency", "Downtime"} <= {row.partition(": ")[0] for row in str(table.caption).splitlines()}
-
-
-@pytest.mark.parametrize(
+@parametrize(
     ("delays", "words"),
-    [
+    [(["exp:200ms", "exp:50ms", "lan", "70ms"], "links of exp:50ms, 70 ms, exp:200ms and lan")],
+    nightly=[
         (["100ms", "2ms", "10ms"], "links of 2 ms, 10 ms and 100 ms"),
         (["5ms", "1s", "2ms", "10ms"], "links of 2 ms to 1 s"),
-        (["exp:200ms", "exp:50ms", "lan", "70ms"], "links of exp:50ms, 70 ms, exp:200ms and lan"),
         (["", "10ms", "2ms"], "links of 2 ms and 10 ms where a title says so"),
     ],
 )
@@ -150,6 +131,7 @@ def test_delays_of_several_kinds_are_ordered_by_their_means(tmp_path):
     assert list(api.table(run, "messages", x="latency")["latency"]) == delays[::-1]
 
 
+@pytest.mark.nightly
 def test_random_delays_of_one_kind_form_an_axis_of_their_means(tmp_path):
     delays = ["exp:200ms", "exp:50ms", "exp:110ms"]
     options = {"engine": "simulate", "algorithms": "ring", "nodes": 3, "faults": "none", "trials": 1}

@@ -20,6 +20,7 @@ from bench.report.table.warnings import list_warnings
 from bench.report.text.markdown_summary import list_markdown_parts
 from bench.report.text.terminal_summary import summary_table
 from tests.helpers.fake_runs import HEARTBEAT
+from tests.helpers.nightly import parametrize
 from tests.helpers.written_reports import LOW, NEAR, best, sheet_of
 from tests.helpers.written_runs import run_of, trials
 
@@ -47,7 +48,7 @@ def test_an_algorithm_that_loses_every_pair_of_trials_does_not_tie(tmp_path, see
     assert best(sheet.sections[0], MESSAGES) == bold
 
 
-@pytest.mark.parametrize(("count", "is_exact"), [(8, True), (7, False), (4, False)])
+@parametrize(("count", "is_exact"), [(8, True)], nightly=[(7, False), (4, False)])
 def test_trying_every_initiator_twice_leaves_no_sampling_error(tmp_path, count, is_exact):
     sheet = simulate(tmp_path, algorithms="bully", nodes=4, initiators="spread", trials=count)
     cell = sheet.sections[0].columns[MESSAGES]["bully"]
@@ -60,7 +61,7 @@ def test_a_time_with_a_timeout_is_ranked_and_explained(tmp_path):
     assert sheet.sections[0].columns[LATENCY]["bully"].explanation == "of which 100 ms are its own timeout"
 
 
-@pytest.mark.parametrize("measure", [MESSAGES, LATENCY, HOPS], ids=lambda measure: measure.name)
+@parametrize("measure", [MESSAGES], nightly=[LATENCY, HOPS], ids=lambda measure: measure.name)
 def test_an_election_by_heartbeats_has_a_dash(tmp_path, measure):
     sheet = simulate(tmp_path, algorithms="omega,bully,ring", nodes=4)
     (section,) = sheet.sections
@@ -98,6 +99,7 @@ def test_after_a_crash_the_failover_time_is_ranked_among_equal_detectors(tmp_pat
     assert section.columns[FAILOVER]["raft"].caveat is Caveat.DETECTION
 
 
+@pytest.mark.nightly
 def test_a_comparable_column_comes_first(tmp_path):
     options = {"algorithms": "ring,bully,raft", "faults": "leader-crash", "param": "raft.heartbeat=1", "nodes": 4}
     sheet = simulate(tmp_path, detector="perfect,heartbeat", **options)
@@ -119,6 +121,7 @@ def test_the_scorecard_has_the_plainest_elections_and_the_matrix_the_others(tmp_
     assert [it.conditions.name for it in sheet.patterns] == ["delay:2ms", "leader-crash+loss:0.1", "churn"]
 
 
+@pytest.mark.nightly
 def test_conditions_are_named_by_value_in_any_order_of_merged_runs(tmp_path):
     for name, latency in (("near", "1ms"), ("far", "10ms")):
         options = {"algorithms": "ring,bully", "nodes": 4, "trials": 5, "faults": "none", "engine": "simulate"}
@@ -131,6 +134,7 @@ def test_conditions_are_named_by_value_in_any_order_of_merged_runs(tmp_path):
     assert "by link latency: first election, all nodes start, n = 4 | 1 ms | 10 ms |" in one[2]
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("no_figures")
 def test_a_new_measure_is_one_entry(tmp_path):
     busiest = Measure("Busiest", "max_sent_by_node", "sends", "Of one node.", (Stage.FIRST_ELECTION,))
@@ -211,6 +215,7 @@ def test_links_have_no_delay_by_default_if_cores_are_simulated(tmp_path, options
     assert f"; link delay {delay};" in api.table(run, "messages").attrs["caption"]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("detector", "advice"),
     [

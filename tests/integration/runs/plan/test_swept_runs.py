@@ -9,6 +9,7 @@ from bench.runs.projection.deployments import Deployment
 from tests import ROOT
 
 
+@pytest.mark.usefixtures("no_events")
 def test_the_swept_parameter_is_the_x_axis(tmp_path):
     options = {
         "profile": "pipes",
@@ -27,6 +28,7 @@ def test_the_swept_parameter_is_the_x_axis(tmp_path):
     assert "by_parameter" not in api.figures(api.run(out=tmp_path / "plain", **options))
 
 
+@pytest.mark.nightly
 def test_sweeps_are_compared_by_value_and_their_values_are_numbers(tmp_path):
     options = {
         "profile": "pipes",
@@ -45,6 +47,7 @@ def test_sweeps_are_compared_by_value_and_their_values_are_numbers(tmp_path):
     assert list(after.trials["param_spread"]) == [2, 5, 2, 5]
 
 
+@pytest.mark.nightly
 def test_each_value_of_a_sweep_is_projected(tmp_path):
     options = {"algorithms": "ring,bully", "nodes": 3, "faults": "none", "trials": 1, "delta": "50ms", "project": True}
     results = api.run(out=tmp_path / "run", param="bully.victory=immediate,wait", **options)
@@ -56,6 +59,7 @@ def test_each_value_of_a_sweep_is_projected(tmp_path):
     )
 
 
+@pytest.mark.usefixtures("no_events")
 def test_raft_sends_heartbeats_at_its_interval_and_keeps_its_quorum(tmp_path):
     param = {"raft.timeout": "1s", "raft.heartbeat": ["500ms", "10ms"], "raft.check_quorum": "on"}
     options = {"profile": "pipes", "nodes": 3, "faults": "none:for=30s", "latency": "20ms", "trials": 1}

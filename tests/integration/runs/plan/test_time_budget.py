@@ -16,6 +16,7 @@ from tests.helpers.in_process import refusal
 GRID = ("--profile", "pipes", "-a", "bully,ring", "-n", "4,3", "-f", "none", "-e", "simulate", "--no-report")
 
 
+@pytest.mark.nightly
 def test_a_run_takes_its_time_and_can_be_made_more_precise(tmp_path: Path) -> None:
     out = str(tmp_path / "run")
 

@@ -79,6 +79,7 @@ def test_incomplete_projections_are_not_shown(measured: Path, tmp_path: Path) ->
     assert load_projections(copy) is None
 
 
+@pytest.mark.nightly
 def test_a_resumed_run_prints_and_appends_its_projections(measured: Path, tmp_path: Path) -> None:
     copy = shutil.copytree(measured, tmp_path / "copy")
     summary = tmp_path / "summary.md"
@@ -160,6 +161,7 @@ def test_a_users_algorithm_is_calibrated(tmp_path: Path) -> None:
     assert read_rows(tmp_path)[0].verdict == "elected"
 
 
+@pytest.mark.nightly
 def test_a_leader_crash_is_projected_in_its_other_spelling(tmp_path: Path) -> None:
     run = api.run(algorithms="bully", nodes=4, faults="crash:leader", trials=2, project=True, out=tmp_path / "run")
     assert run.projections is not None

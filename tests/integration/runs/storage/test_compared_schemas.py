@@ -7,13 +7,14 @@ from bench.report.data.load import load_results
 from bench.runs.storage.reader import read_rows
 from bench.trial.row import SCHEMA
 from tests.helpers.in_process import invoke
-from tests.helpers.stored_runs import WITHOUT_LEADERS, repeat_run
-from tests.helpers.stored_runs import old_run as old_run
+from tests.helpers.nightly import parametrize
+from tests.helpers.stored_runs import STORED, WITHOUT_LEADERS, repeat_run
 
 
-def test_a_run_of_an_earlier_version_can_be_compared(old_run, tmp_path):
+@parametrize("stored", STORED[:1], nightly=STORED, ids=lambda folder: folder.name)
+def test_a_run_of_an_earlier_version_can_be_compared(stored, tmp_path):
     """Earlier versions measured some times in another way, but counted the same messages."""
-    said = invoke("compare", str(old_run), str(repeat_run(old_run, tmp_path / "today"))).stdout
+    said = invoke("compare", str(stored), str(repeat_run(stored, tmp_path / "today"))).stdout
     assert "exact counts by message type: 10 compared, none differs" in said
 
 
@@ -29,6 +30,7 @@ def test_older_times_of_paused_leaders_are_not_shown(tmp_path):
     assert load_results(run).trials[["leaderless_s", "overlap_s"]].isna().all(axis=None)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("older", WITHOUT_LEADERS, ids=lambda folder: folder.name)
 def test_counting_the_leaders_and_brief_overlaps_is_no_change(tmp_path, older):
     newer = repeat_run(older, tmp_path / "newer")
