@@ -2,13 +2,12 @@
 
 from pathlib import Path
 
-import pytest
-
 from tests.helpers.commands import run_command
 from tests.helpers.handler_errors import PLANTED, line_of
+from tests.helpers.nightly import parametrize
 
 
-@pytest.mark.parametrize(("node_class", "says", "where"), PLANTED, ids=[it.__name__ for it, _, _ in PLANTED])
+@parametrize(("node_class", "says", "where"), PLANTED[:2], nightly=PLANTED, ids=[it.__name__ for it, _, _ in PLANTED])
 def test_verify_says_so_too(node_class: type, says: str, where: str, tmp_path: Path) -> None:
     words = (
         "election-bench",

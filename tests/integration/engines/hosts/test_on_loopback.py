@@ -62,7 +62,8 @@ def begun(*words):
             run.kill()
 
 
-def check_trials(address):
+def test_elections_span_two_hosts(cluster):
+    address, _ = cluster
     with open_pool(address, "bully", "chang_roberts", f"{NODES}:Raises", f"{NODES}:Bulky") as pool:
         for fault in ("none", "leader-crash", "crash-recover:after=10ms", "crash:rank=2", "crash:leader,followers=2"):
             run_trial(pool, scene("chang_roberts", fault, 5))
@@ -74,6 +75,7 @@ def check_trials(address):
         run_trial(pool, scene("chang_roberts", faults, 5, detector="heartbeat"))
 
 
+@pytest.mark.nightly
 def test_a_deadlock_ends_the_trial(cluster):
     address, _ = cluster
     with open_pool(address, DEADLOCKS.algorithm, LAST_BEAT.algorithm) as pool:
@@ -81,6 +83,7 @@ def test_a_deadlock_ends_the_trial(cluster):
         check_last_heartbeat(pool)
 
 
+@pytest.mark.nightly
 @pytest.mark.timing(reason="the program's timeouts are real seconds")
 def test_an_asyncio_program_replaces_its_leader(cluster, tmp_path):
     address, _ = cluster
@@ -91,6 +94,7 @@ def test_an_asyncio_program_replaces_its_leader(cluster, tmp_path):
     assert int(row["messages"]) >= 3
 
 
+@pytest.mark.nightly
 @pytest.mark.timing(reason="a successor must win before the horizon")
 def test_a_paused_leader_stays_paused_at_the_horizon_and_the_next_trial_runs(cluster):
     address, _ = cluster
@@ -100,15 +104,19 @@ def test_a_paused_leader_stays_paused_at_the_horizon_and_the_next_trial_runs(clu
         run_trial(pool, scene("bully", "leader-crash", 3))
 
 
-def check_timeline(address):
+def test_links_go_down_as_a_timeline_says(cluster):
+    address, _ = cluster
     with open_pool(address, "bully") as pool:
         played = observe_timeline(pool, f"{MISSED_CHANGES}+loss:0.3,on=2-3,at=0s,for=300ms", "bully")
     assert check_links(played)["down"]
     assert played.row.faults_fired == 6
 
 
-def check_virtual_clock(address, out):
-    """Each host runs whole trials. Their links are so slow that only a virtual clock gets to the end."""
+@pytest.mark.nightly
+def test_on_the_virtual_clock_each_host_runs_whole_trials(cluster, tmp_path):
+    """Their links are so slow that only a virtual clock gets to the end."""
+    address, _ = cluster
+    out = tmp_path / "run"
     grid = ("-a", "bully", "-n", "3", "-f", "none,leader-crash", "-t", "1", "--latency", "1h", "--clock", "virtual")
     bench(*RUN, "--cluster", address, *grid, "--no-report", "-o", str(out))
     assert [(row["option_clock"], row["verdict"]) for row in rows(out)] == [("virtual", "elected")] * 2
@@ -142,12 +150,9 @@ def check_lost_host(address, workers, out):
     assert hosts[HOSTS[0]]["round_trips_s"][HOSTS[1]] > 0
 
 
-def test_elections_span_two_hosts_and_a_run_survives_the_loss_of_one(cluster, tmp_path):
-    """This is one test, so that CI starts one cluster however it distributes the tests."""
+@pytest.mark.nightly
+def test_a_run_survives_the_loss_of_a_host_and_gives_cpu_costs(cluster, tmp_path):
     address, workers = cluster
-    check_trials(address)
-    check_timeline(address)
-    check_virtual_clock(address, tmp_path / "virtual")
     await_no_nodes(workers)
     check_lost_host(address, workers, tmp_path / "run")
 
@@ -174,6 +179,7 @@ def test_what_hosts_cannot_do_is_refused_in_one_line(words, reason, tmp_path):
     assert not (tmp_path / "run").exists()
 
 
+@pytest.mark.nightly
 @pytest.mark.timing(reason="a rival must win while the holder's slow timer runs")
 def test_clocks_drift_across_hosts(cluster):
     address, _ = cluster
@@ -181,6 +187,7 @@ def test_clocks_drift_across_hosts(cluster):
         check_drift(lambda scenario: run_trial(pool, scenario))
 
 
+@pytest.mark.nightly
 @pytest.mark.timing(reason="the nodes must agree on a leader before the horizon")
 def test_nodes_on_hosts_have_clocks_and_segments(cluster):
     address, _ = cluster
@@ -275,6 +282,7 @@ def test_node_properties_reach_other_machines(cluster, tmp_path, engine):
     assert sorted(json.loads(line)["leader_battery"] for line in printed.splitlines()) == [50, 90]
 
 
+@pytest.mark.nightly
 def test_the_median_trials_have_critical_paths(cluster, tmp_path):
     address, _ = cluster
     cells = ("-a", "raft", "-n", "3,4", "-f", "none,leader-crash", "-t", "2", "--delta", "100ms")

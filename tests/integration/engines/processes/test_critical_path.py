@@ -1,10 +1,13 @@
 """On real processes, the critical path tells a hop from work, a write and the wait for a node."""
 
+from itertools import product
+
 import pytest
 
 from bench.trial.critical_path.find_path import find_critical_path
 from bench.trial.critical_path.parts import PartKind
 from tests.helpers.critical_paths import get_explained_seconds, play, play_all, sum_by_kind
+from tests.helpers.nightly import parametrize
 from tests.user_algorithms.costly import WORK_S
 
 COSTLY = "tests/user_algorithms/costly.py"
@@ -13,10 +16,10 @@ CLOCKS = {
     "wall": {"engine": "processes", "clock": "wall"},
     "bare pipes": {"engine": "processes", "clock": "wall", "latency": None},
 }
+FAULTS = ("none", "leader-crash", "partition:leader-alone,for=600ms")
 
 
-@pytest.mark.parametrize("clock", CLOCKS)
-@pytest.mark.parametrize("fault", ["none", "leader-crash", "partition:leader-alone,for=600ms"])
+@parametrize(("clock", "fault"), [("wall", "leader-crash")], nightly=product(CLOCKS, FAULTS))
 def test_the_parts_add_up_to_the_time_of_the_row(clock, fault):
     for row, log in play_all("bully,chang_roberts,raft", faults=fault, **CLOCKS[clock]):
         path = find_critical_path(log)
@@ -25,7 +28,7 @@ def test_the_parts_add_up_to_the_time_of_the_row(clock, fault):
         assert path.seconds == pytest.approx(get_explained_seconds(row, path), rel=0.05), row.algorithm
 
 
-@pytest.mark.parametrize("clock", CLOCKS)
+@parametrize("clock", ["virtual"], nightly=CLOCKS)
 def test_work_is_cpu_time_and_a_wait_for_the_messages_behind_it(clock):
     _, log = play(f"{COSTLY}:Queueing", nodes=31, delta="2s", **CLOCKS[clock])
     path = find_critical_path(log)

@@ -17,10 +17,11 @@ from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults.parser import parse_joined
 from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
+from tests.helpers.nightly import parametrize
 
 
 @pytest.mark.skipif(not sys.platform.startswith("linux"), reason="descriptors are listed in /proc")
-@pytest.mark.parametrize("n", [1, 2, 3, 7])
+@parametrize("n", [7], nightly=[1, 2, 3])
 def test_on_a_ring_a_node_holds_the_pipes_to_its_neighbours_alone(n: int) -> None:
     scenario = Scenario(algorithm="franklin", ids=tuple(range(1, n + 1)), seed=1, delta=0.05, horizon=20)
     with LauncherClient(("franklin",)) as engine:

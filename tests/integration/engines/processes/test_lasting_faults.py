@@ -56,7 +56,7 @@ def test_a_write_delays_the_messages_after_it() -> None:
         assert trial(engine, scene("raft", "write:30ms", n=3)).max_hop_s >= 0.03
 
 
-@pytest.mark.parametrize("algorithm", ["bully", "lamport", "chang_roberts", "franklin", "itai_rodeh"])
+@parametrize("algorithm", ["bully"], nightly=["lamport", "chang_roberts", "franklin", "itai_rodeh"])
 def test_every_crash_and_recovery_ends_with_one_leader(engine: LauncherClient, algorithm: str) -> None:
     for n in (3, 6):
         for fault in CRASHES:
@@ -87,13 +87,16 @@ def test_a_partition_has_a_leader_on_each_side_until_it_heals(engine: LauncherCl
         assert not row.within_model
 
 
-def test_a_partition_that_leaves_them_split_is_over_when_nothing_more_happens(engine: LauncherClient) -> None:
+@parametrize("seeds", [2], nightly=[6])
+def test_a_partition_that_leaves_them_split_is_over_when_nothing_more_happens(
+    engine: LauncherClient, seeds: int
+) -> None:
     stops = [
         trial(
             engine,
             scene("lamport", "partition:halves,for=400ms", 9, "heartbeat:period=20ms,timeout=120ms", seed=seed),
         ).stop
-        for seed in range(6)
+        for seed in range(seeds)
     ]
     assert set(stops) <= {"quiescent", "settled"}
 
@@ -110,10 +113,7 @@ def test_heartbeats_find_a_dead_leader_and_a_dead_follower(engine: LauncherClien
         assert row.false_suspicions == 0
 
 
-CRASHED_AT_EVERY_SEND = ("bully", "lelann", "higham_przytycka", "flood_max")
-
-
-@parametrize("algorithm", CRASHED_AT_EVERY_SEND, nightly=SILENT)
+@parametrize("algorithm", ["higham_przytycka"], nightly=SILENT)
 def test_a_crash_at_every_send_of_four_ends_with_one_leader(engine: LauncherClient, algorithm: str) -> None:
     """Each send of each node and kind: before it leaves, and after."""
     calm = scene(algorithm, "none", 4)

@@ -64,6 +64,7 @@ def run_all(scenarios: list[Scenario], least: int, limit: Callable[[Scenario], f
         return len(pool.workers)
 
 
+@pytest.mark.nightly
 def test_a_run_of_several_sizes_starts_no_worker_beside_a_trial(history: History, tmp_path: Path) -> None:
     words = f"run --profile pipes -a ring -n 3,5 -f none -t 6 --latency {LATENCY} --delta 1s --no-report -o".split()
     with suppress(SystemExit):

@@ -17,6 +17,7 @@ from bench.errors import HarnessError
 from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
 from tests import ROOT
+from tests.helpers.nightly import parametrize
 
 PAGE = os.sysconf("SC_PAGE_SIZE")
 
@@ -52,7 +53,7 @@ def test_a_read_ends_with_a_frame_whatever_a_pipe_holds(size: int) -> None:
     assert sum(map(len, written)) > size / 2
 
 
-@pytest.mark.parametrize("size", [PAGE, 1 << 20])
+@parametrize("size", [PAGE], nightly=[1 << 20])
 def test_nodes_understand_each_other_through_pipes_of_any_size(size: int) -> None:
     scenario = Scenario(algorithm="tests.helpers.nodes:Bulky", ids=tuple(range(1, 9)), seed=1, delta=0.5, horizon=60)
     with LauncherClient((scenario.algorithm,)) as engine:

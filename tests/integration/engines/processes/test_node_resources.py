@@ -31,6 +31,7 @@ def test_the_memory_of_a_node_is_its_own_and_not_that_of_an_earlier_algorithm() 
     assert large - small == pytest.approx(HOARDED_KB, rel=0.25)
 
 
+@pytest.mark.nightly
 def test_an_idle_cluster_sends_2n_minus_1_heartbeats_a_period() -> None:
     detector = "heartbeat:period=200ms,timeout=3s"
     options = {"algorithms": "ring", "nodes": "4", "faults": "none:for=2s", "detector": detector}

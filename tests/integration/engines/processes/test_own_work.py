@@ -32,6 +32,12 @@ def measure_work(algorithm, **options):
 
 
 @on_linux
+def test_a_helper_costs_its_cpu_time():
+    assert max(measure_work(f"{COSTLY}:WorkingInThread", nodes=2, trials=2)) > 0.95 * WORK_S
+
+
+@pytest.mark.nightly
+@on_linux
 @pytest.mark.parametrize(
     "algorithm",
     [
@@ -46,6 +52,7 @@ def test_a_helper_costs_its_cpu_time_although_eight_nodes_share_a_core(algorithm
     assert 0.95 < min(worked) / WORK_S < 4
 
 
+@pytest.mark.nightly
 @on_linux
 @pytest.mark.parametrize(
     ("name", "parts"), [("SleepingBesideThread", 2), ("SleepingInChild", 5), ("WaitingInThread", 5)]
@@ -57,7 +64,7 @@ def test_blocking_counts_beside_a_helper_and_within_one(name, parts):
 
 
 @on_linux
-@parametrize("wait", ["os.system", "executor", "ctypes beside a command"], nightly=WAITS)
+@parametrize("wait", ["ctypes beside a command"], nightly=WAITS)
 def test_no_wait_vanishes(wait, monkeypatch):
     monkeypatch.setenv("WAIT", wait)
     assert max(measure_work(f"{WAITING}:Waiting", nodes=2, trials=2)) > WAIT_S / 2
@@ -75,12 +82,14 @@ for function in (time.sleep, os.fsync, os.fdatasync, os.waitpid, subprocess.Pope
     subprocess.run([sys.executable, "-c", script], cwd=ROOT, check=True)
 
 
+@pytest.mark.nightly
 @on_linux
 def test_no_work_is_dropped_beside_busy_programs():
     with crowded_core(busy_programs=3):
         assert min(measure_work(f"{COSTLY}:WorkingAlone", nodes=2, trials=30)) >= WORK_S
 
 
+@pytest.mark.nightly
 @on_linux
 @pytest.mark.parametrize("name", ["WorkingLong", "WorkingLongInThread"])
 def test_handlers_that_wait_for_a_core_do_not_hang(name):
@@ -88,6 +97,7 @@ def test_handlers_that_wait_for_a_core_do_not_hang(name):
         assert measure_work(f"{COSTLY}:{name}", nodes=8)[0] >= LONG_WORK_S
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("clock", ["virtual", "wall"])
 @pytest.mark.filterwarnings("ignore::bench.errors.UnrepeatableWarning")
 def test_no_trial_gets_the_cold_processes_that_another_algorithm_leaves(clock, tmp_path):
@@ -108,7 +118,7 @@ def test_freed_memory_is_reused_whatever_the_heap_held_before():
 
 @pytest.mark.skipif(not IS_LINUX, reason="only Linux samples CPU time, and so shows a freeze")
 @pytest.mark.filterwarnings("ignore::bench.errors.UnrepeatableWarning")
-@pytest.mark.parametrize(("name", "is_in_row"), [("FrozenOnce", False), ("AlwaysFrozen", True)])
+@parametrize(("name", "is_in_row"), [("FrozenOnce", False)], nightly=[("AlwaysFrozen", True)])
 def test_a_freeze_repeats_a_trial_once_on_the_same_processes(name, is_in_row, tmp_path, monkeypatch):
     monkeypatch.setenv("STARTS", str(tmp_path / "starts"))
     (worked,) = measure_work(f"tests.user_algorithms.freezing:{name}", horizon="1h")
@@ -117,7 +127,7 @@ def test_a_freeze_repeats_a_trial_once_on_the_same_processes(name, is_in_row, tm
     assert (worked >= FREEZE_S) == is_in_row
 
 
-@pytest.mark.parametrize("clock", ["virtual", "wall"])
+@parametrize("clock", ["virtual"], nightly=["wall"])
 def test_each_copy_of_a_broadcast_leaves_when_it_is_written(clock):
     (scenario,) = plan(f"{COSTLY}:Announcing", nodes=16, clock=clock, delta="10s")
     with LauncherClient((scenario.algorithm,)) as launcher:
@@ -138,7 +148,7 @@ def test_a_sender_that_writes_for_longer_than_delta_is_not_timely():
 
 
 @pytest.mark.skipif(not IS_LINUX, reason="macOS maps more than any such limit")
-@pytest.mark.parametrize(("nodes", "code"), [(128, 0), (800, 2)])
+@parametrize(("nodes", "code"), [(800, 2)], nightly=[(128, 0)])
 def test_a_limit_on_the_address_space_is_kept_or_refuses_the_run(nodes, code, tmp_path):
     words = f"run --profile default -a chang_roberts -n {nodes} -f none -t 1 --no-report -o {tmp_path}/run"
     command = f"ulimit -v 1000000 && exec {sys.executable} -m bench {words}"

@@ -24,13 +24,15 @@ from bench.oracle.theorem_check import compare_with_theory
 from bench.trial.faults.parser import parse_joined
 from bench.trial.measure_row import make_row
 from bench.trial.scenario import Scenario
+from tests.helpers.nightly import parametrize
 from tests.helpers.process_trials import run_election
 from tests.helpers.waiting import wait_until
 
 
-def test_everybody_broadcasting_at_once_does_not_deadlock(engine: LauncherClient) -> None:
+@parametrize("n", [32], nightly=[128])
+def test_everybody_broadcasting_at_once_does_not_deadlock(engine: LauncherClient, n: int) -> None:
     for algorithm in ("bully", "lamport", "randomized"):
-        scenario = Scenario(algorithm=algorithm, ids=tuple(range(1, 129)), seed=1, delta=2.0, horizon=60)
+        scenario = Scenario(algorithm=algorithm, ids=tuple(range(1, n + 1)), seed=1, delta=2.0, horizon=60)
         execution = engine.run(scenario)
         row, kinds = make_row(execution, scenario, "test", 0, 0, engine.name)
         assert not compare_with_theory(row, kinds, execution, scenario)
@@ -114,6 +116,7 @@ def test_a_trial_during_which_the_run_was_halted_runs_again() -> None:
     assert execution.wall < max(since, 1.5), "it began after the halt, or had ended before"
 
 
+@pytest.mark.nightly
 def test_trials_that_wait_share_their_workers(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     together = list[int]()
     run_concurrently = LauncherPool.run

@@ -5,6 +5,7 @@ message from one sender, have no order in the model, and the engines may take th
 """
 
 import re
+from itertools import product
 from random import Random
 
 import pytest
@@ -13,6 +14,7 @@ from algorithms import ALGORITHMS
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.trial.faults.catalogue import FAULTS
 from bench.trial.row import list_cells
+from tests.helpers.nightly import parametrize
 from tests.helpers.virtual_trials import STEP_NS, plan, run_real, run_simulated
 
 INSTANT_NS = 200_000  # the steps of a trial and the launcher's reactions take less
@@ -93,10 +95,10 @@ def uneven(tmp_path_factory):
     return str(path)
 
 
-def plan_all(**options):
+def plan_each(algorithms, **options):
     """Return one trial of each algorithm and detector, whose fault follows a heartbeat."""
     usual = {"detector": "perfect,heartbeat:probe=all", "horizon": "8s", "trials": 2, "even_phases": True}
-    return [it for it in plan("all", **usual | options) if it.phase == 0.25]
+    return [it for it in plan(algorithms, **usual | options) if it.phase == 0.25]
 
 
 def summarise(row):
@@ -175,30 +177,42 @@ def test_every_kind_of_fault_has_an_example():
     }
 
 
+@parametrize("algorithms", ["raft"], nightly=["all"])
 @pytest.mark.parametrize("fault", EXAMPLES)
-def test_every_column_describes_its_own_trial_as_the_simulator_does(launcher, uneven, fault):
+def test_every_column_is_that_of_the_simulator(launcher, uneven, algorithms, fault):
+    for scenario in plan_each(algorithms, faults=fault, latency=uneven):
+        assert_equal(launcher, scenario)
+
+
+@parametrize(
+    "options",
+    [{"detector": "heartbeat"}],
+    nightly=[{"seed": 2}, {"seed": 3}, {"detector": "heartbeat:direct"}, {"topology": "0-1/1-2/2-3/3-4/4-0/1-3"}],
+    ids=str,
+)
+def test_so_it_is_under_other_conditions(launcher, uneven, options):
+    for scenario in plan_each("all", faults="leader-crash", latency=uneven, **options):
+        assert_equal(launcher, scenario)
+
+
+@parametrize(("algorithms", "fault"), [("bully,raft", "leader-crash")], nightly=product(["all"], EXAMPLES))
+def test_the_resources_of_a_row_are_those_of_its_own_trial(launcher, uneven, algorithms, fault):
     costly, _ = run_real(launcher, *plan(HOARDING))
-    rows = [assert_equal(launcher, scenario) for scenario in plan_all(faults=fault, latency=uneven)]
-    for row in rows:
+    for scenario in plan_each(algorithms, faults=fault, latency=uneven):
+        row, _ = run_real(launcher, scenario)
         assert 0 < row.max_rss_kb < costly.max_rss_kb - 25_000, "memory of an earlier trial"
         # One node runs at a time, so a sum that began earlier would soon exceed the trial's length
         assert 0 < row.cpu_s < 2 * row.wall_s
         assert row.ctx_switches > 0
 
 
-@pytest.mark.parametrize(
-    "options",
-    [{"seed": 2}, {"seed": 3}, {"detector": "heartbeat,heartbeat:direct"}, {"topology": "0-1/1-2/2-3/3-4/4-0/1-3"}],
-    ids=str,
+@parametrize(
+    ("algorithms", "fault"),
+    [("bully", "crash:leader/f1,for=710ms")],
+    nightly=product(["all"], WITH_SIMULTANEOUS_EVENTS),
 )
-def test_so_they_do_under_other_conditions(launcher, uneven, options):
-    for scenario in plan_all(faults="leader-crash", latency=uneven, **options):
-        assert_equal(launcher, scenario)
-
-
-@pytest.mark.parametrize("fault", WITH_SIMULTANEOUS_EVENTS)
-def test_a_count_differs_only_after_simultaneous_events(launcher, uneven, fault):
-    for scenario in plan_all(faults=fault, latency=uneven):
+def test_a_count_differs_only_after_simultaneous_events(launcher, uneven, algorithms, fault):
+    for scenario in plan_each(algorithms, faults=fault, latency=uneven):
         real, real_events = run_real(launcher, scenario)
         simulated, events = run_simulated(scenario)
         assert summarise(real) == summarise(simulated), scenario.algorithm

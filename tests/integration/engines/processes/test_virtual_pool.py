@@ -36,6 +36,7 @@ def test_a_cluster_keeps_to_one_core_unless_another_would_be_idle(cores):
         assert list_cores_of_nodes(pool, "ring", n=3, workers=1) == [sorted(cores)]
 
 
+@pytest.mark.nightly
 def test_a_users_code_may_use_all_cores(cores):
     name = "tests.user_algorithms.costly:Working"
     with VirtualPool((name,)) as pool:

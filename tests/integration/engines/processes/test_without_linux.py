@@ -15,6 +15,7 @@ import pytest
 from bench._support.host.platforms import IS_LINUX
 from bench.runs.options.settings import choose_settings
 from tests import ROOT
+from tests.helpers.nightly import parametrize
 from tests.helpers.waiting import is_running, list_launchers, wait_until
 
 ENVIRONMENT = os.environ | {"PYTHONPATH": str(ROOT / "tests" / "helpers" / "macos") if IS_LINUX else ""}
@@ -53,6 +54,7 @@ def started(script: str, *words: str) -> Iterator[tuple[psutil.Process, list[psu
                 process.kill()
 
 
+@pytest.mark.nightly
 def test_counts_are_exact_with_more_pipes_than_the_default_limit_allows(tmp_path: Path) -> None:
     n = 140
     (row,) = sweep(tmp_path, f"-a chang_roberts -n {n} --ids worst -f none --delta 1s")
@@ -70,6 +72,13 @@ print(row.verdict, row.received)
     assert run("-c", POOL + script) == "elected 56\n"
 
 
+def test_a_run_replaces_a_crashed_leader(tmp_path: Path) -> None:
+    (row,) = sweep(tmp_path, "-a chang_roberts -n 3 -f leader-crash --delta 1s")
+    assert (row["engine"], row["verdict"], row["faults_fired"]) == ("processes", "elected", "1")
+    assert 1_000 < int(row["max_rss_kb"]) < 1_000_000
+
+
+@pytest.mark.nightly
 def test_every_fault_of_the_default_profile_is_injected(tmp_path: Path) -> None:
     faults = {fault for grid in choose_settings({}, "default").grids for fault in grid.faults}
     faults = {fault.replace("cut:every", "cut:leader-f1") for fault in faults}  # one of its shapes
@@ -89,6 +98,7 @@ def test_the_kernel_tells_neither_a_sleep_nor_the_wait_for_a_core() -> None:
     assert run("-c", script) == "False None\n"
 
 
+@pytest.mark.nightly
 def test_the_virtual_clock_counts_only_cpu_time_and_says_so(tmp_path: Path) -> None:
     names = ",".join(f"tests.user_algorithms.costly:{name}" for name in ("Working", "Sleeping"))
     words = f"run --profile default -a {names} -n 3 -f none -t 1 --no-report"
@@ -100,6 +110,7 @@ def test_the_virtual_clock_counts_only_cpu_time_and_says_so(tmp_path: Path) -> N
     assert latencies["Working"] > 1.5 * latencies["Sleeping"]
 
 
+@pytest.mark.nightly
 def test_a_node_that_resumes_takes_no_turn_out_of_order() -> None:
     script = """
 from tests.helpers.virtual_trials import STEP_NS, plan, run_real, run_simulated
@@ -110,7 +121,7 @@ with LauncherClient(("raft",), fixed_cost_ns=STEP_NS) as pool:
     assert run("-c", POOL + script).count("True") == 5
 
 
-@pytest.mark.parametrize("victim", ["harness", "launcher"])
+@parametrize("victim", ["harness"], nightly=["launcher"])
 def test_no_node_outlives_a_sigkill_even_if_it_is_paused(victim: str) -> None:
     script = """
 import signal
@@ -157,7 +168,7 @@ input()
         harness.kill()
 
 
-@pytest.mark.parametrize("words", ["try -- true", "run -a etcd", "run -e hosts -a ring"])
+@parametrize("words", ["try -- true"], nightly=["run -a etcd", "run -e hosts -a ring"])
 def test_what_needs_linux_is_refused_in_one_line(words: str) -> None:
     (line,) = run("-m", "bench", *words.split(), code=2).splitlines()
     assert "need Linux" in line
