@@ -99,6 +99,8 @@ class Adapter:
     tuned: ClassVar[bool] = False
     # whether a leader needs a quorum to commit, so that a second one is stale, not a split brain
     needs_quorum: ClassVar[bool] = False
+    # whether it connects to anything but its own servers, and so cannot have a private network
+    needs_host_network: ClassVar[bool] = False
 
     def __init_subclass__(cls) -> None:
         collect_parameters(cls)

@@ -116,7 +116,7 @@ def make_detectorless(name: str, n: int, horizon: float) -> DetectorlessScenario
 class Fixture:
     """The state of a worker that outlives a trial: its directory and a recipe's backend.
 
-    It moves the process into a private network for good, if the machine allows that.
+    It moves the process into a private network if the machine allows that, and never back.
     """
 
     def __init__(  # noqa: PLR0913 (the settings of a worker)
@@ -142,7 +142,7 @@ class Fixture:
         self.folder = folder
         self.environment = {**environment, TRIAL_VARIABLE: str(folder)}  # of programs under test
         self.switch = VirtualNetwork(namespaces, latency) if namespaces else None
-        needs_host = issubclass(adapter, Service) and adapter.needs_host_network
+        needs_host = adapter.needs_host_network or self.system.needs_host_network
         self.system.is_private = bool(self.switch) or (not needs_host and enter_private_network())
         self.servers: Servers | None = None
         self.viewer: Connection | None = None  # pipe to the viewer of interactive trials

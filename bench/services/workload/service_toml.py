@@ -97,8 +97,6 @@ class Service(Recipe):
     # each endpoint variable, with the backend to start for it, or an empty string for an external
     # one
     through: ClassVar[Mapping[str, str]] = {}
-    # whether the program connects to anything but the backend that is started for it
-    needs_host_network: ClassVar[bool] = False
     # an error message if a file of its command was not found
     misses: ClassVar[str | None] = None
     # the command that prints the program's version
