@@ -38,11 +38,13 @@ ACCEPT = $(PYTEST) --accept --quiet -n $(CORES)
 # More workers than cores, because many tests wait, most of them for real systems
 CORES = $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 WORKERS ?= $$(($(CORES) * 3 / 2 + 1))
+# A file stays with one worker, so that its shared runs are made once
+DIST = loadfile
 
 # Runs the tests of some directories: in parallel, and then those that depend on timing, alone.
 # The latter also run after a failure. pytest exits with 5 if there are none.
 define run_tests
-$(PYTEST) $(1) -n $(WORKERS) --dist worksteal -m 'not timing' $(TESTS); parallel=$$?; \
+$(PYTEST) $(1) -n $(WORKERS) --dist $(DIST) -m 'not timing' $(TESTS); parallel=$$?; \
 $(PYTEST) $(1) -m timing $(TESTS) || test $$? = 5 && test $$parallel = 0
 endef
 
@@ -57,10 +59,10 @@ setup: $(BIN)/pytest # create .venv with the development tools; PYTHON=python3.1
 
 check: lint types # formatting, lint, types and the rules for imports
 
-# These tests neither wait nor depend on timing. A file stays with one worker, so that its shared runs are made once
+# These tests neither wait nor depend on timing
 test: WORKERS = $(CORES)
 test: setup # the tests of the main job, in tests/core; TESTS=-x passes options to pytest
-	$(PYTEST) tests/core -n $(WORKERS) --dist loadfile $(TESTS)
+	$(PYTEST) tests/core -n $(WORKERS) --dist $(DIST) $(TESTS)
 
 regress: .venv/installed # the gate: compare all message counts with the theorems and the baseline; ARGS='-a bully' passes flags on
 	$(BIN)/election-bench regress --quiet $(ARGS)
@@ -161,6 +163,8 @@ test-all: test test-expected test-integration # all three, as in CI
 test-again: setup # the tests that failed last, one after the other
 	$(PYTEST) tests/core tests/expected tests/integration --last-failed --last-failed-no-failures none $(TESTS)
 
+# A job may have only one file
+test-nightly: DIST = worksteal
 test-nightly: setup # the tests and cases that CI leaves out; AREA=report runs those of one job
 	$(call run_tests,tests/core tests/expected tests/integration tests/browser tests/nightly --area=$(or $(AREA),all))
 

@@ -13,7 +13,9 @@ from tests import ROOT
 
 def find_chromium() -> str | None:
     """Return a Chromium that can open temporary files, which a snap cannot."""
-    for path in filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))):
+    # The headless shell opens a page in a fifth of the CPU time
+    names = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
+    for path in filter(None, map(shutil.which, names)):
         with open(path, "rb") as program:
             starts_a_snap = b"/snap/bin/" in program.read(4096)  # as Ubuntu's script `chromium-browser` does
         if not starts_a_snap and Path(path).resolve().name != "snap":

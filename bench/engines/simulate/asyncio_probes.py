@@ -29,7 +29,7 @@ def rehearse_programs(settings: Settings) -> None:
                 latency=FAST_LINKS,
                 parameters=grid.parameters.get(name, {}),
             )
-            has_any_leader(scenario)
+            _ = has_any_leader(scenario)
 
 
 def explain_slow_links(scenario: Scenario) -> str | None:

@@ -41,7 +41,8 @@ def dry_run(*targets: str) -> str:
 
 def run_ci(folder: Path, *failing: str, stages=()) -> tuple[subprocess.CompletedProcess[str], list[str]]:
     """Run `.ci/run` with a stand-in for make, in which some targets fail. Also return the commands that it got."""
-    need("bash")
+    need_linux()
+    need("bash", "awk")
     (folder / ".ci").mkdir(parents=True)
     (folder / "commands").touch()
     for name, script in ((".ci/install-programs", ""), ("make", STAND_IN_MAKE)):

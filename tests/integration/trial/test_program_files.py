@@ -6,11 +6,13 @@ import sqlite3
 import subprocess
 import sys
 from contextlib import chdir, closing
+from functools import partial
 from textwrap import dedent
 from types import ModuleType
 
 import pytest
 
+from bench.engines.processes.collect.build_execution import read_observation
 from bench.engines.processes.launcher_client import LauncherClient
 from bench.engines.processes.testbed import observe_undisturbed
 from bench.errors import BadInputError, HarnessError, LoadError
@@ -21,7 +23,7 @@ from tests import BIN
 from tests.helpers.asyncio_programs import BALLOT, seen, simulate, watch, write_program
 from tests.helpers.in_process import refusal
 from tests.helpers.needs import need, need_networks
-from tests.helpers.virtual_trials import STEP_NS, plan, run_real, run_simulated
+from tests.helpers.virtual_trials import STEP_NS, describe, plan, run_real, run_simulated
 
 # Each statement works in a directory such as `fill` makes. The value is the path that a refusal names
 CHANGES = {
@@ -122,8 +124,8 @@ def run_changer(request, tmp_path):
 
     def run_on_processes(*given):
         scenario = make(*given)
-        observe_undisturbed(launcher.observe(scenario), lambda: launcher.observe(scenario))
-        return run_real(launcher, scenario)[0]
+        observe = partial(launcher.observe, scenario)
+        return describe(scenario, *read_observation(observe_undisturbed(observe(), observe), scenario))[0]
 
     if request.param == "simulate":
         yield lambda *given: run_simulated(make(*given))[0]
