@@ -131,10 +131,11 @@ def test_each_server_starts_again_with_the_data_that_it_has(name: str) -> None:
 
 
 # A lease of etcd lasts at least one and a half election timeouts
-@parametrize(
+@pytest.mark.nightly
+@pytest.mark.parametrize(
     ("name", "asked", "in_force"),
-    [("etcd-lease", {"ttl": "0.5"}, {"ttl": 2})],
-    nightly=[
+    [
+        ("etcd-lease", {"ttl": "0.5"}, {"ttl": 2}),
         ("zookeeper-election", {"ttl": "1"}, {"ttl": 3}),
         ("zookeeper-election", {"ttl": "60"}, {"ttl": 40}),
         ("patroni", {"loop_wait": "20"}, {"ttl": 30, "loop_wait": 10}),

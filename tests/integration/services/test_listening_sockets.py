@@ -21,7 +21,6 @@ from tests.helpers.waiting import wait_until
 ALL_SYSTEMS = dict.fromkeys((*SERVERS.values(), *(recipe.service for recipe in RECIPES.values())))
 # Without those that always have network namespaces, and those that are started like their base class
 SYSTEMS = {it.__name__: it for it in ALL_SYSTEMS if not it.outside and vars(it).keys() & {"prepare", "command"}}
-ONLY_AT_NIGHT = ["CephMon", "Kubernetes", "Ovsdb"]  # CI does not install them
 # Prints the ports for clients, and all sockets. It needs a process of its own: importing PySyncObj replaces
 # `socket.inet_ntop`, which psutil calls, by a function that works only on Windows
 LIST_SOCKETS = """
@@ -38,7 +37,7 @@ servers.close()
 """
 
 
-@parametrize("name", [it for it in SYSTEMS if it not in ONLY_AT_NIGHT], nightly=ONLY_AT_NIGHT)
+@parametrize("name", ["Etcd", "Postgres", "Redis"], nightly=SYSTEMS)
 def test_a_server_listens_only_on_loopback(name: str) -> None:
     system = SYSTEMS[name]
     if missing := format_missing(system):

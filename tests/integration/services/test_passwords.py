@@ -195,7 +195,8 @@ def check_untold(passwords: Path, folder: Path, *printed: str) -> None:
     assert not [password for password in told if password in "".join(texts)]
 
 
-def test_a_run_stores_no_password(tmp_path: Path) -> None:
+@parametrize("has_report", [False], nightly=[True])
+def test_a_run_stores_no_password(has_report: bool, tmp_path: Path) -> None:
     need_system("postgres-lock")
     passwords = tmp_path / "passwords"
     for name, rest in (("leads", f"exec {LEADER}"), ("fails", "exit 1")):
@@ -204,11 +205,11 @@ def test_a_run_stores_no_password(tmp_path: Path) -> None:
             f'command = {command}\nthrough = "DATABASE_URL=postgres"\nleads = "became leader"'
         )
     options = ("-a", "leads.toml,postgres-lock", "-n", "2", "-f", "leader-crash", "-t", "1", "-o", "run")
-    done = run_command("election-bench", "run", *options, cwd=tmp_path)
+    done = run_command("election-bench", "run", *options, *(() if has_report else ("--no-report",)), cwd=tmp_path)
     trials = {row["algorithm"]: row for row in rows(tmp_path / "run")}
     assert trials["leads.toml"]["failover_s"]
     assert trials["postgres-lock"]["failover_s"]
-    assert (tmp_path / "run" / "report.html").exists()
+    assert (tmp_path / "run" / "report.html").exists() == has_report
     check_untold(passwords, tmp_path / "run", done.stdout, done.stderr)
 
     # As with `try`, the last lines of a program that fails to start are shown, but not stored

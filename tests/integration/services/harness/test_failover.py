@@ -33,6 +33,7 @@ def test_failover_counts_from_the_fault_that_hit_the_leader(roles: tuple[str, ..
     assert time_since_leader_fault(measures, fired) == failover
 
 
+@pytest.mark.nightly
 def test_an_isolated_leader_does_not_count_as_its_own_successor() -> None:
     seen = run_trial("keepalived", "partition:leader-alone,for=3s", advert="0.2")
     assert seen.measures.failover_s > seen.measures.leaderless_s

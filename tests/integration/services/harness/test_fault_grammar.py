@@ -43,6 +43,7 @@ def test_etcd_recovers_from_a_cut_of_its_leader() -> None:
     assert run_etcd("cut:leader,for=6s").row.cut_outcome == "recovers"
 
 
+@pytest.mark.nightly
 def test_healing_one_cut_leaves_the_links_of_another_down() -> None:
     seen = run_etcd("cut:0-1/0-2/1-2,for=5s+cut:0-1,for=1s")
     _, _, first_heal, last_heal = seen.fired
@@ -50,6 +51,7 @@ def test_healing_one_cut_leaves_the_links_of_another_down() -> None:
     assert seen.row.cut_outcome == ""
 
 
+@pytest.mark.nightly
 def test_no_server_leads_while_all_are_paused_or_down() -> None:
     seen = run_etcd("pause:all,for=1s+crash:all,at=3s,for=500ms")
     during_pause = seen.fired[2].time + SECOND // 2

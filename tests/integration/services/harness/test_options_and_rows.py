@@ -32,6 +32,7 @@ from bench.trial.row import MACHINE_STALLED
 from bench.trial.scenario import Scenario
 from tests.helpers.commands import run_command
 from tests.helpers.needs import need_system
+from tests.helpers.nightly import parametrize
 
 OWN = '''"""The first contender leads without asking."""
 
@@ -75,9 +76,10 @@ def test_a_leader_stays_cut_off_for_as_long_as_it_may_go_on_to_lead() -> None:
     assert settle("etcd", "partition:leader-alone").faults == ("partition:leader-alone,for=4s",)
 
 
-def test_a_profile_of_many_grids_reads_the_same_from_its_manifest() -> None:
-    settings = make_settings(read_profile("systems-full"), "systems-full")
-    assert make_settings(options_of(settings), "systems-full") == settings
+@parametrize("profile", ["systems"], nightly=["systems-full"])
+def test_a_profile_of_many_grids_reads_the_same_from_its_manifest(profile: str) -> None:
+    settings = make_settings(read_profile(profile), profile)
+    assert make_settings(options_of(settings), profile) == settings
 
 
 def test_what_a_client_library_says_to_its_settings_comes_before_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -235,6 +237,7 @@ def test_a_system_that_is_not_installed_is_skipped_with_one_line(tmp_path: Path)
         assert [row["algorithm"] for row in csv.DictReader(file)] == ["chang_roberts"]
 
 
+@pytest.mark.nightly
 def test_a_recipe_of_the_users_own_runs_by_its_file(tmp_path: Path) -> None:
     need_system("redis-lock")
     (tmp_path / "mylock.py").write_text(OWN)

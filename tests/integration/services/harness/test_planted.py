@@ -36,6 +36,7 @@ def play(name: str, folder: Path, *strikes: str) -> Any:
     return json.loads(subprocess.run(words, stdout=subprocess.PIPE, text=True, check=True, env=environment).stdout)
 
 
+@pytest.mark.nightly
 @pytest.mark.timing(reason="it compares a measured gap with a planted one")
 def test_a_leader_that_leaves_slowly_is_no_perfect_hand_over(tmp_path: Path) -> None:
     stop, leaderless, elections, error = play("SlowToLeave", tmp_path, "leave")
@@ -43,6 +44,7 @@ def test_a_leader_that_leaves_slowly_is_no_perfect_hand_over(tmp_path: Path) -> 
     assert leaderless == pytest.approx(0.5, abs=0.2)
 
 
+@pytest.mark.nightly
 def test_a_service_that_ends_by_itself_is_named_with_its_log_and_the_trial_runs_again(tmp_path: Path) -> None:
     stop, _, _, error = play("EndsItsService", tmp_path)
     assert stop == "settled"

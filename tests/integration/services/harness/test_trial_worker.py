@@ -108,8 +108,8 @@ STARTED = {  # files that show that a trial has come so far that its kill would 
 
 
 VICTIMS = ("harness", "group", "lane")
-# Each victim once; PostgreSQL also has shared memory to leave behind
-KILLS = [("redis-lock", "harness"), ("postgres-lock", "group"), ("redis-lock", "lane")]
+# PostgreSQL also has shared memory to leave behind
+KILLS = [("postgres-lock", "group"), ("redis-lock", "lane")]
 
 
 @parametrize(("name", "victim"), KILLS, nightly=product(STARTED, VICTIMS))
@@ -150,6 +150,7 @@ if __name__ == "__main__":
     assert wait_until(lambda: remains(int(session), Path(folder)) == [], 10), remains(int(session), Path(folder))
 
 
+@pytest.mark.nightly
 def test_a_trial_says_that_the_clock_was_set(tmp_path: Path) -> None:
     need_system("redis-lock")
     code = """

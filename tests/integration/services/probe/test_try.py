@@ -139,6 +139,7 @@ def test_nothing_remains_of_a_trial_that_is_ended(victim: str, tmp_path: Path) -
     assert wait_until(lambda: not find_marked(str(tmp_path)) and not folder.exists(), 10)
 
 
+@pytest.mark.nightly
 def test_the_replicas_have_the_environment_of_the_user() -> None:
     show = "echo seed: ${PYTHONHASHSEED-unset}; exit 1"
     command = ["env", "-u", "PYTHONHASHSEED", sys.executable, "-m", "bench", "try", "--", "sh", "-c", show]

@@ -14,6 +14,7 @@ from bench.services.workload.service_toml import locate_files
 from bench.trial.faults.plan import Crash, Injection, Leader, Plan, Recover, SameNode
 from tests import ROOT
 from tests.helpers.commands import bench
+from tests.helpers.in_process import refusal
 from tests.helpers.needs import need_system
 
 
@@ -84,9 +85,7 @@ def test_a_program_is_looked_for_beside_its_description(tmp_path: Path) -> None:
 )
 def test_a_wrong_file_is_refused_in_one_line(text: str, says: str, tmp_path: Path) -> None:
     (tmp_path / "mine.toml").write_text(text)
-    told = bench("run", "-a", "mine.toml", "-n", "3", cwd=tmp_path, code=2).stderr
-    assert says in told
-    assert len(told.splitlines()) == 1
+    assert says in refusal("run", "-a", "mine.toml", "-n", "3", cwd=tmp_path)
 
 
 def test_a_run_stops_with_the_last_lines_of_a_program_that_never_comes_up(tmp_path: Path) -> None:
