@@ -44,7 +44,7 @@ def simulate(folder, **options):
 
 @pytest.fixture(scope="module")
 def sweep(tmp_path_factory):
-    return simulate(tmp_path_factory.mktemp("sweep"), algorithms="ring,raft", nodes=SIZES, faults=[*PATTERNS], trials=3)
+    return simulate(tmp_path_factory.mktemp("sweep"), algorithms="ring,raft", nodes=SIZES, faults=[*PATTERNS], trials=5)
 
 
 def find_figure(run, stem):

@@ -506,7 +506,6 @@ def test_a_hundred_thousand_rows_of_the_whole_catalogue_have_a_page_that_can_be_
     assert build_report(write_run(tmp_path / "r", rows)).stat().st_size < 3_000_000
 
 
-@pytest.mark.usefixtures("few_figures")
 def test_the_leader_timeline_comes_from_the_events(tmp_path: Path) -> None:
     scenario = Scenario(
         algorithm="bully", ids=(1, 2, 3), seed=1, delta=0.05, horizon=20.0, faults=parse_joined("leader-crash")

@@ -168,6 +168,7 @@ def test_real_time_stops_a_handler_that_hangs():
         launcher.run(scenario)
 
 
+@pytest.mark.nightly
 def test_messages_that_multiply_end_a_trial_before_its_horizon():
     (scenario,) = plan(f"{COSTLY}:Multiplying", nodes=3, detector="heartbeat:period=1s", horizon="1h")
     with LauncherClient((scenario.algorithm,)) as launcher:

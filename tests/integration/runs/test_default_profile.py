@@ -8,6 +8,7 @@ from bench.runs.options.settings import choose_settings
 from bench.runs.plan.trial_numbering import Schedule
 
 
+@pytest.mark.nightly
 def test_no_trial_runs_twice():
     schedule = Schedule(choose_settings({}, "default"), {})
     trials = [(it.engine, replace(it.scenario, horizon=0)) for it in schedule]

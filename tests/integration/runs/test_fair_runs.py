@@ -50,6 +50,7 @@ def test_later_elections_under_loss_do_not_lengthen_a_failover(run):
     assert trials["failover_time_s"].equals(trials["failover_s"])
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("no_events")
 def test_crashes_are_spread_evenly_over_the_heartbeat_period(run):
     phases = [even_phase(rep) for rep in range(15)]

@@ -24,6 +24,7 @@ def test_the_same_machine_keeps_its_name_in_a_run() -> None:
     assert stable_host_name(Machine()) == here
 
 
+@pytest.mark.nightly
 def test_another_machine_is_told(tmp_path: Path) -> None:
     out = tmp_path / "run"
     bench(

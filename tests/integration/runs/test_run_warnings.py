@@ -7,6 +7,7 @@ from tests.helpers.commands import bench
 from tests.helpers.nightly import parametrize
 
 
+@pytest.mark.nightly
 def test_an_election_that_never_ends_is_named_in_run_and_trace(tmp_path):
     grid = (
         "--profile",

@@ -59,6 +59,7 @@ def test_each_value_of_a_sweep_is_projected(tmp_path):
     )
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("no_events")
 def test_raft_sends_heartbeats_at_its_interval_and_keeps_its_quorum(tmp_path):
     param = {"raft.timeout": "1s", "raft.heartbeat": ["500ms", "10ms"], "raft.check_quorum": "on"}
