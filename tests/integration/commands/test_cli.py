@@ -71,6 +71,7 @@ def test_a_run_leaves_its_rows(tmp_path: Path) -> None:
     assert sent == sum(int(row["messages"]) for row in stored)
 
 
+@pytest.mark.nightly
 def test_a_run_can_be_repeated_from_its_seed(tmp_path: Path) -> None:
     words = "run --profile pipes -a randomized,bully -n 5 -t 3 -f none --delta 50ms --no-report -o"
     for name in ("one", "two"):
@@ -363,6 +364,7 @@ def test_faults_that_need_a_detector_or_are_wrong_are_refused() -> None:
         assert refusal("run", "-a", "ring", "-n", "3", *words).startswith(says)
 
 
+@pytest.mark.nightly
 def test_loss_and_latency_go_with_every_fault(tmp_path: Path) -> None:
     out = tmp_path / "run"
     words = (

@@ -4,7 +4,7 @@ import json
 import shutil
 import subprocess
 import sys
-from contextlib import suppress
+from contextlib import chdir, suppress
 from pathlib import Path
 
 import pytest
@@ -14,10 +14,13 @@ from bench.commands import preload
 from bench.commands.preload import may_preload
 from bench.report.compare.compare import compare_runs
 from bench.runs.options.settings import choose_settings
+from bench.trial import resolve
 from tests import ROOT
 from tests.helpers.commands import COMMAND, bench
 from tests.helpers.fake_runs import make_trial, write_run
+from tests.helpers.in_process import capture, succeed
 from tests.helpers.needs import need_system
+from tests.helpers.nightly import parametrize
 
 SWEEP = {"-e": "simulate", "-a": "lcr.py", "-n": "3,5", "-f": "none", "-t": "9"}
 SEND = "self.send(NEXT, Token(self.id))"
@@ -38,10 +41,13 @@ class Project:
         assert old in text
         self.file.write_text(text.replace(old, new))
 
+    def command(self, *words, code=0):
+        return bench(*words, cwd=self.folder, code=code)
+
     def run(self, name, *words, code=0, **changed):
         options = SWEEP | {f"-{flag}": value for flag, value in changed.items()}
         flags = [word for option in options.items() for word in option]
-        return bench("run", *flags, "-o", f"results/{name}", *words, cwd=self.folder, code=code)
+        return self.command("run", *flags, "-o", f"results/{name}", *words, code=code)
 
     def store(self, name, *words, **changed):
         self.run(name, "--no-report", *words, **changed)
@@ -50,13 +56,24 @@ class Project:
         return list_changes(self.run(name, *words, **changed).stdout)
 
 
+class InProcessProject(Project):
+    """Its commands run in this process. They leave their runs locked, and `--json` bypasses the captured output."""
+
+    def command(self, *words, code=0):
+        resolve.refresh()
+        with chdir(self.folder):
+            done = subprocess.CompletedProcess(words, *capture(*words))
+        assert done.returncode == code, done.stdout + done.stderr
+        return done
+
+
 def list_changes(output):
     return [line for line in output.splitlines() if line.startswith("Since ")]
 
 
 @pytest.fixture
-def project(tmp_path):
-    return Project(tmp_path)
+def project(tmp_path, no_workers, no_figures):
+    return InProcessProject(tmp_path)
 
 
 # -- what changed ------------------------------------------------------------------------------------------------
@@ -66,7 +83,7 @@ def test_the_summary_ends_with_the_opening_lines_of_compare(project):
     project.store("first")
     project.edit(*TWICE)
     output = project.run("second", "--markdown", "job.md").stdout
-    compared = bench("compare", "results/first", "results/second", cwd=project.folder, code=1).stdout
+    compared = project.command("compare", "results/first", "results/second", code=1).stdout
     assert compared.startswith(f"{MORE}\n")
     summary, paths = output.split(f"Since results/first: {MORE}\n")
     assert "Uniqueness" in summary
@@ -78,9 +95,9 @@ def test_equal_code_gets_no_line_and_equal_results_get_one(project):
     project.store("first")
     project.edit(*TWICE)
     project.store("second")
-    assert project.since("third") == [], "only the newest run counts"
+    assert project.since("third", "--no-report") == [], "only the newest run counts"
     project.edit(*COMMENT)
-    (line,) = project.since("fourth")
+    (line,) = project.since("fourth", "--no-report")
     assert line.startswith("Since results/third: lcr.py changed, with no difference in ")
 
 
@@ -93,10 +110,11 @@ def test_runs_of_other_cells_or_conditions_are_passed_over(project):
     project.store("more", a="lcr.py,bully")
     shutil.copy(project.file, project.folder / "other.py")
     project.store("file", a="other.py")
-    (line,) = project.since("new")
+    (line,) = project.since("new", "--no-report")
     assert line.startswith("Since results/same: LCR: more messages")
 
 
+@pytest.mark.nightly
 def test_a_copy_in_another_directory_is_another_algorithm(project):
     (project.folder / "v2").mkdir()
     project.store("first")
@@ -106,6 +124,7 @@ def test_a_copy_in_another_directory_is_another_algorithm(project):
     assert project.since("second", "--no-report") == [f"Since results/first: {MORE}"]
 
 
+@pytest.mark.nightly
 def test_a_renamed_class_or_file_is_the_same_algorithm_but_a_second_class_is_not(project):
     project.store("first")
     project.edit(*TWICE)
@@ -128,6 +147,7 @@ def test_an_equal_latency_with_other_parts_is_no_change(tmp_path):
     assert latency.verdict == "same"
 
 
+@pytest.mark.nightly
 def test_an_election_that_broke_is_not_praised_and_its_repair_not_blamed(project):
     project.store("right")
     project.edit("if msg.id > self.id:", "if False:")
@@ -139,6 +159,7 @@ def test_an_election_that_broke_is_not_praised_and_its_repair_not_blamed(project
     assert line.startswith("Since results/right: no difference")
 
 
+@pytest.mark.nightly
 def test_a_run_that_a_typo_broke_is_passed_over_unless_none_has_worked(project):
     project.edit(SEND, "self.sned()")
     project.store("typo", code=1)
@@ -152,12 +173,14 @@ def test_a_run_that_a_typo_broke_is_passed_over_unless_none_has_worked(project):
     assert project.since("twice", "--no-report") == [f"Since results/first: {MORE}"]
 
 
+@pytest.mark.nightly
 def test_against_says_if_delta_differs(project):
     project.store("first")
     lines = project.since("second", "--delta", "100ms", "--against", "results/first", "--no-report")
     assert lines[0].startswith("Since results/first: delta is 100 ms instead of 50")
 
 
+@pytest.mark.nightly
 def test_unreadable_and_unfinished_runs_are_passed_over(project):
     project.store("whole")
     project.edit(*TWICE)
@@ -171,11 +194,12 @@ def test_unreadable_and_unfinished_runs_are_passed_over(project):
     (results / "noise/manifest.json").write_bytes(bytes(range(256)))
     (results / "no rows/trials.csv").unlink()
     (results / "damaged/trials.csv").write_text("trial,n\n1,2,3\n")
-    done = project.run("new")
+    done = project.run("new", "--no-report")
     assert list_changes(done.stdout) == [f"Since results/whole: {MORE}"]
     assert "election-bench:" not in done.stderr
 
 
+@pytest.mark.nightly
 def test_a_later_copy_of_an_old_run_is_not_the_newest(project):
     project.store("first")
     results = project.folder / "results"
@@ -193,16 +217,18 @@ def add_parameter(project, measured):
     project.edit(SEND, f"for _ in range(int(self.copies)): {SEND}")
 
 
+@pytest.mark.nightly
 def test_parameters_that_were_not_typed_belong_to_the_code(project):
     project.store("none")
     add_parameter(project, 2)
     assert project.since("two") == [f"Since results/none: {MORE}"]
     project.edit('measured="2"', 'measured="4"')
     assert project.since("four") == [f"Since results/two: {MORE}"]
-    compared = bench("compare", "results/two", "results/four", cwd=project.folder, code=1).stdout
+    compared = project.command("compare", "results/two", "results/four", code=1).stdout
     assert "other measured values: LCR.copies (2 → 4)" in compared
 
 
+@pytest.mark.nightly
 def test_a_typed_parameter_makes_another_cell(project):
     add_parameter(project, 2)
     project.store("typed", "--param", "lcr.copies=2")
@@ -212,7 +238,9 @@ def test_a_typed_parameter_makes_another_cell(project):
     assert line.startswith("Since results/typed: lcr.py changed, with no difference")
 
 
-def test_against_names_another_run_and_shows_it_in_the_report(project):
+@pytest.mark.nightly
+def test_against_names_another_run_and_shows_it_in_the_report(tmp_path):
+    project = Project(tmp_path)
     project.store("first")
     project.edit(*TWICE)
     project.store("second")
@@ -220,11 +248,13 @@ def test_against_names_another_run_and_shows_it_in_the_report(project):
     assert MORE in (project.folder / "results/third/report.html").read_text()
     (line,) = project.since("fourth", "--against", "results/latest", "--no-report")
     assert line.startswith("Since results/third: no difference in ")
-    report = bench("report", "results/second", "--against", "results/first", cwd=project.folder)
+    report = project.command("report", "results/second", "--against", "results/first")
     assert list_changes(report.stdout) == [f"Since results/first: {MORE}"]
 
 
-def test_against_leaves_the_rows_of_json_alone(project):
+@pytest.mark.nightly
+def test_against_leaves_the_rows_of_json_alone(tmp_path):
+    project = Project(tmp_path)
     project.store("first")
     project.edit(*TWICE)
     done = project.run("second", "--against", "results/first", "--json", "--no-report")
@@ -237,6 +267,7 @@ def test_against_no_run_is_refused_before_anything_is_written(project):
     assert not (project.folder / "results").exists()
 
 
+@pytest.mark.nightly
 def test_against_a_run_of_other_cells_costs_neither_the_report_nor_the_exit_code(project):
     project.store("other", n="4")
     assert "election-bench: not compared with " in project.run("new", "--against", "results/other").stderr
@@ -258,16 +289,18 @@ main()
 """
 
 
+@pytest.mark.usefixtures("no_figures")
 def test_ctrl_c_while_drawing_comes_after_the_summary_and_costs_no_row(tmp_path):
     command = [sys.executable, "-c", INTERRUPTED, *SMALL]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == 130
     assert "Uniqueness" in done.stdout
     assert "interrupted with all 2 trials kept; write the report with: " in done.stderr
-    report = bench("report", "run", cwd=tmp_path).stdout
+    report = succeed("report", str(tmp_path / "run")).stdout
     assert report.split() == [*done.stdout.split(), str(tmp_path / "run" / "report.html")]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("words", [SMALL, ("report", "run")], ids=["run", "report"])
 def test_a_reader_that_has_left_does_not_cost_the_report(tmp_path, monkeypatch, words):
     monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
@@ -330,12 +363,10 @@ def test_a_fork_waits_for_the_current_import(tmp_path):
     assert done.stdout == "True\n"
 
 
-@pytest.mark.parametrize(
+@parametrize(
     "program",
-    [
-        "import bench.report.compare.since, bench.report.text.terminal_summary, bench.report.systems.text_table",
-        "election_bench.run, election_bench.table",
-    ],
+    ["import bench.report.compare.since, bench.report.text.terminal_summary, bench.report.systems.text_table"],
+    nightly=["election_bench.run, election_bench.table"],
 )
 def test_tables_need_no_matplotlib(program):
     code = f"import sys, election_bench; {program}; print('matplotlib' in sys.modules)"
@@ -345,15 +376,17 @@ def test_tables_need_no_matplotlib(program):
 # -- exceptions --------------------------------------------------------------------------------------------------
 
 
-def test_an_exception_is_printed_once_with_its_trials_and_one_command(project):
+@pytest.mark.nightly
+def test_an_exception_is_printed_once_with_its_trials_and_one_command(tmp_path):
+    project = Project(tmp_path)
     project.edit("self.elect(self.id)", "{}[self.id]")  # its text differs from size to size
     done = project.run("raises", code=1)
     (line,) = [line for line in (done.stdout + done.stderr).splitlines() if "KeyError" in line]
     assert line.startswith("election-bench: 18 trials failed like trial 0 (lcr.py:LCR, n=3, none): node ")
     assert line.endswith("(lcr.py, line 35); inspect: election-bench trace results/raises 0")
-    assert "KeyError: 3" in bench("trace", "results/raises", "0", cwd=project.folder).stdout
+    assert "KeyError: 3" in project.command("trace", "results/raises", "0").stdout
 
-    report = bench("report", "results/raises", cwd=project.folder).stdout
+    report = project.command("report", "results/raises").stdout
     assert report.count("KeyError") == 1
     assert "A node raised an exception in 18 trials: " in report
     assert (project.folder / "results/raises/report.html").read_text().count("A node raised") == 1

@@ -127,6 +127,7 @@ def test_in_a_pipe_it_is_plain_and_short(tmp_path: Path) -> None:
     assert re.search(SUMMARY, done.stdout)
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("no_figures")
 def test_a_piped_summary_has_no_trailing_blanks(tmp_path: Path) -> None:
     done = succeed(*RUN, str(tmp_path / "run"))
@@ -177,6 +178,8 @@ def test_a_forecast_follows_what_earlier_trials_took_on_this_machine(
     assert forecast(settings, set(), report=False) == f"100 trials, about {format_duration(3 * usual)}"
 
 
+@pytest.mark.nightly
+@pytest.mark.usefixtures("no_figures")
 def test_the_estimate_includes_the_report_if_there_is_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     earlier = tmp_path / "results" / "earlier"
@@ -187,7 +190,7 @@ def test_the_estimate_includes_the_report_if_there_is_one(tmp_path: Path, monkey
     assert re.search(
         r"the report takes about \d+ h", bench(*RUN, "run", "--dry-run", "--for", "1m", cwd=tmp_path).stdout
     )
-    assert re.search(r"^24 trials, about \d+ h", bench(*RUN, "run", cwd=tmp_path).stderr, re.MULTILINE)
+    assert re.search(r"^24 trials, about \d+ h", succeed(*RUN, "run").stderr, re.MULTILINE)
 
 
 def test_the_report_of_a_small_run_is_expected_to_take_less_than_that_of_a_large_one() -> None:

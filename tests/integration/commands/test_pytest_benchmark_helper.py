@@ -16,6 +16,7 @@ from election_bench import benchmark_election
 
 from bench.trial.row import Trial
 from tests import ROOT
+from tests.helpers.nightly import parametrize
 
 ON_PIPES = {"profile": "pipes", "engine": "simulate"}
 SIMULATED = """
@@ -75,7 +76,7 @@ def test_a_fault_that_causes_no_election_fails_the_test() -> None:
         record("raft", faults="pause:leader,for=20ms", trials=1, param="raft.timeout=200ms")
 
 
-@pytest.mark.parametrize("allow", [None, True])
+@parametrize("allow", [True], nightly=[None])
 def test_a_violation_outside_the_model_fails_the_test(allow: bool | None) -> None:
     lease = str(ROOT / "bench/docs/programs/majority_lease.py")
     with pytest.raises(AssertionError, match=r"safety violation.*outside the algorithm's model"):
@@ -118,6 +119,7 @@ def run_pytest(folder: Path, source: str, *options: str) -> subprocess.Completed
     return subprocess.run(words, cwd=folder, env=environment, capture_output=True, text=True)
 
 
+@pytest.mark.nightly
 def test_a_disabled_benchmark_runs_all_trials_and_records_no_time(tmp_path: Path) -> None:
     source = SIMULATED.format(latency="1ms").replace("benchmark_election(b", "rows = benchmark_election(b")
     source += "    assert (len(rows), benchmark.stats) == (4, None)\n"

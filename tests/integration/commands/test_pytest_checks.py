@@ -67,15 +67,15 @@ def test_the_failure_names_the_longest_split_brain_and_the_way_out() -> None:
     )
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("algorithm", "fault"),
     [
         ("bully", PARTITION),
         ("bully", PAUSE),
-        ("bully", "delay:1s,on=leader,for=2s"),
         ("bully", f"{RECOVERY}+drift:0.3"),
         ("lamport", "false-suspicion:for=1s"),  # only its measured mode is synchronous
     ],
+    nightly=[("bully", "delay:1s,on=leader,for=2s")],
 )
 def test_split_brain_under_an_excluded_fault_fails(algorithm: str, fault: str) -> None:
     with pytest.raises(AssertionError, match=re.escape(f"the model of {algorithm} excludes {fault};")):
@@ -104,6 +104,7 @@ def test_the_manuals_stale_leader_occurs_under_the_default_conditions() -> None:
     assert all(row.overlap_s > 1 for row in rows)
 
 
+@pytest.mark.usefixtures("no_workers", "no_events")
 def test_a_rival_of_a_leader_with_a_quorum_fails_within_the_model(tmp_path: Path) -> None:
     (tmp_path / "usurper.py").write_text(USURPER)
     options = {"algorithms": str(tmp_path / "usurper.py"), "faults": "cut:f1,for=1s", **SIMULATED}
@@ -133,7 +134,7 @@ def test_only_a_fault_is_to_blame(algorithm: str, fault: str, change: dict[str, 
     assert bool(describe_split_brain(rows, scenario, None)) == fails
 
 
-@pytest.mark.parametrize("fault", [RECOVERY, PAUSE, PARTITION, "leader-crash+loss:0.1"])
+@parametrize("fault", [PARTITION], nightly=[RECOVERY, PAUSE, "leader-crash+loss:0.1"])
 @parametrize("algorithm", ["bully", "paxos"], nightly=[it for it in ALGORITHMS if it != "sublinear"])
 def test_split_brain_is_the_outcome_of_the_report(algorithm: str, fault: str, tmp_path: Path) -> None:
     options = {"algorithms": algorithm, "faults": fault, **SIMULATED}

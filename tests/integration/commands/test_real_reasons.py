@@ -18,6 +18,7 @@ from bench.regress.main import show_case
 from bench.services.workload.endpoint_variables import make_endpoint
 from tests import ROOT
 from tests.helpers.needs import need
+from tests.helpers.nightly import parametrize
 from tests.helpers.projects import commit, write_files
 
 RING = (ROOT / "bench/docs/programs/myring.py").read_text()
@@ -122,7 +123,7 @@ def test_a_comma_in_a_path_does_not_split_a_list(tmp_path: Path, words: list[str
     assert split_list(",".join(words)) == words
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+@parametrize("encoding", ["utf-16"], nightly=["utf-8"])
 def test_a_file_below_a_comma_runs(tmp_path: Path, encoding: str) -> None:
     file = tmp_path / "Doe, J" / "mine.py"
     file.parent.mkdir()

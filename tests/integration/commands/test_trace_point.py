@@ -17,6 +17,7 @@ from tests import ROOT
 from tests.helpers.commands import run_command
 from tests.helpers.fake_runs import read_lines
 from tests.helpers.in_process import refusal, succeed
+from tests.helpers.nightly import parametrize
 
 CRASH = ("-f", "leader-crash")
 
@@ -65,6 +66,7 @@ def test_it_shows_a_trial_that_the_page_names_although_its_events_were_not_kept(
     assert "so it was repeated" in done.stderr
 
 
+@pytest.mark.nightly
 def test_several_points_are_told_apart_by_their_flags(run):
     line = refusal("trace", str(run.folder), "-a", "raft", "-n", "8", *CRASH)
     choices = line.partition("add one of: ")[2].split(" | ")
@@ -73,8 +75,8 @@ def test_several_points_are_told_apart_by_their_flags(run):
     assert len(shown) == 4
 
 
-def test_the_flags_of_every_point_find_it(small_bench):
-    points = list_points(load_results(small_bench))
+def check_flags_of_points(results):
+    points = list_points(results)
     for point in points:
         words = name_point(point, points)
         options = {"param": []}
@@ -84,6 +86,15 @@ def test_the_flags_of_every_point_find_it(small_bench):
         assert find_point(points, options) is point, words
 
 
+def test_the_flags_of_every_point_find_it(run):
+    check_flags_of_points(run)
+
+
+@pytest.mark.nightly
+def test_the_flags_of_every_point_of_a_benchmark_find_it(small_bench):
+    check_flags_of_points(load_results(small_bench))
+
+
 def test_a_fault_may_leave_out_its_length(run):
     assert (
         "for=700ms"
@@ -91,6 +102,7 @@ def test_a_fault_may_leave_out_its_length(run):
     )
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("typed", "stored"),
     [
@@ -117,6 +129,7 @@ def test_flags_that_name_no_point_are_refused(run, flags, hint, tmp_path):
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.usefixtures("no_workers")
 def test_the_code_of_a_user_is_loaded_only_to_repeat_a_trial_and_only_if_it_is_named(tmp_path):
     shutil.copy(ROOT / "bench/docs/programs/lcr.py", tmp_path / "traced_lcr.py")
     with chdir(tmp_path):
@@ -150,7 +163,7 @@ def test_the_code_of_a_user_is_loaded_only_to_repeat_a_trial_and_only_if_it_is_n
         assert "Critical path" in succeed("trace", "run", number, *typed).stdout
 
 
-@pytest.mark.parametrize("flags", ["-e simulate --topology star --param spy.py.answer_timeout=3", "-e processes"])
+@parametrize("flags", ["-e simulate --topology star --param spy.py.answer_timeout=3"], nightly=["-e processes"])
 def test_a_trial_is_repeated_without_loading_the_other_algorithms(tmp_path, flags):
     source = "from algorithms.complete.bully import Bully\nopen('loaded', 'w').close()\nclass Spy(Bully): ...\n"
     (tmp_path / "spy.py").write_text(source)
@@ -168,7 +181,7 @@ def test_a_trial_is_repeated_without_loading_the_other_algorithms(tmp_path, flag
 
 
 @pytest.fixture
-def moved(tmp_path):
+def moved(tmp_path, no_workers):
     """A directory with a run of `patient.py`, which has another name by now."""
     source = "from algorithms.complete.bully import Bully\nclass Patient(Bully):\n    label = 'Slow'\n"
     (tmp_path / "patient.py").write_text(source)
@@ -179,16 +192,17 @@ def moved(tmp_path):
         yield tmp_path
 
 
-@pytest.mark.parametrize("name", ["patient.py", "./patient.py", "patient.py:Patient", "Patient"])
+@parametrize("name", ["patient.py"], nightly=["./patient.py", "patient.py:Patient", "Patient"])
 def test_a_stored_log_is_shown_after_its_file_has_moved(moved, name):
     done = succeed("trace", "run", "-a", name, "-n", "8", "--param", f"{name}.answer_timeout=3")
     assert "n=8" in done.stdout
     assert "repeated" not in done.stderr
 
 
-@pytest.mark.parametrize(
+@parametrize(
     "command",
-    ["trace run -a patient.py -n 5 --param patient.py.answer_timeout=3", "replay run 0 -a patient.py"],
+    ["trace run -a patient.py -n 5 --param patient.py.answer_timeout=3"],
+    nightly=["replay run 0 -a patient.py"],
 )
 def test_repeating_a_trial_says_that_its_file_is_missing(moved, command):
     done = run_command("election-bench", *command.split(), cwd=moved)  # this process has the class

@@ -16,6 +16,7 @@ from bench.verify.explorer.search import explore
 from bench.verify.options import parse_verify_options
 from bench.verify.replay_walk_shrink import follow_schedule
 from tests.helpers.in_process import refusal
+from tests.helpers.nightly import parametrize
 from tests.helpers.play import STALE_RAFT
 
 RAISES = """from election_bench import Raft
@@ -69,7 +70,7 @@ def test_the_way_to_a_violation_is_the_shortest_that_verify_finds(level: int, sp
         assert follow_schedule(open_game(**options).system, solve(game, Goal.VIOLATION)).violation
 
 
-@pytest.mark.parametrize("level", range(1, len(LEVELS) + 1))
+@parametrize("level", [1, 3], nightly=range(1, len(LEVELS) + 1))
 def test_without_a_quorum_or_in_one_term_any_two_leaders_win(level: int) -> None:
     game = GameSite(None).get_page(level).game
     finish(game)

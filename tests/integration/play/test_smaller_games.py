@@ -7,7 +7,6 @@ import pytest
 from bench.play.main import GamePage, GameSite
 from bench.play.search import MAX_SEARCHED
 from tests.helpers.in_process import succeed
-from tests.helpers.nightly import parametrize
 
 TOO_LARGE = ("bully", "randomized", "sublinear", "invitation", "paxos", "viewstamped", "zookeeper_fle")
 
@@ -18,7 +17,8 @@ def open_page(*words: str) -> GamePage:
     return GameSite(show_game.call_args.args[0]).get_page(1)
 
 
-@parametrize("algorithm", ["raft"], nightly=TOO_LARGE)
+@pytest.mark.nightly
+@pytest.mark.parametrize("algorithm", ["raft", *TOO_LARGE])
 def test_the_search_finishes_with_the_suggested_options(algorithm: str) -> None:
     page = open_page(algorithm)
     page.search_and_advise()

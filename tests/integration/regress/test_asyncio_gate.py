@@ -18,6 +18,7 @@ from bench.trial import resolve
 from tests import ROOT
 from tests.helpers.asyncio_programs import VOTE
 from tests.helpers.commands import bench
+from tests.helpers.nightly import parametrize
 
 PROGRAMS = ROOT / "bench/docs/programs"
 SERVICE = (PROGRAMS / "ballot.py").read_text()
@@ -61,6 +62,13 @@ def regress(tmp_path, monkeypatch, capsys):
     return run
 
 
+@pytest.fixture
+def few_trials(monkeypatch):
+    """Run few trials of each case, for tests that need no statistical power."""
+    monkeypatch.setattr("bench.regress.sampled.new_samples.MIN_TRIALS", 4)
+    monkeypatch.setattr("bench.regress.exact_checks.ASYNCIO_BOUND_TRIALS", 1)
+
+
 def write_program(folder, *replacements):
     (folder / "ballot.py").write_text(edit(SERVICE, *replacements))
     (folder / "adapter.py").write_text(ADAPTER)
@@ -68,7 +76,7 @@ def write_program(folder, *replacements):
     return f"{folder / 'adapter.py'}:Ballot"
 
 
-@pytest.mark.parametrize(("beat", "patience"), [(0.002, (0.01, 0.02)), (0.05, (0.3, 0.6)), (1, (5, 10))])
+@parametrize(("beat", "patience"), [(0.05, (0.3, 0.6))], nightly=[(0.002, (0.01, 0.02)), (1, (5, 10))])
 def test_each_fault_outlasts_the_timeout(tmp_path, beat, patience):
     name = write_program(tmp_path, "BEAT = 0.05", f"BEAT = {beat}", "(0.3, 0.6)", str(patience))
     cases = [case for case in list_cases(name) if not case.is_measured]
@@ -84,6 +92,7 @@ def test_each_fault_outlasts_the_timeout(tmp_path, beat, patience):
             assert any(begin < it.begin < end for it in intervals), f"{case.name} replaces the leader"
 
 
+@pytest.mark.nightly
 def test_a_service_that_polls_its_clock_is_not_endless(tmp_path):
     poll = "            for _ in range(200):\n                await asyncio.sleep(BEAT / 200)"
     name = write_program(tmp_path, "BEAT = 0.05", "BEAT = 1", "(0.3, 0.6)", "(5, 10)", SLEEP, poll)
@@ -117,10 +126,10 @@ def test_a_shown_election_has_no_segments():
     assert (" sends " in shown, "Segment" in shown) == (True, False)
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("fault", "n", "change", "says"),
-    [
-        ("none", 3, (ASK, f"{ASK}; {ASK}"), "WORSE adapter.py:Ballot under none n=3: Ask: "),
+    [("none", 3, (ASK, f"{ASK}; {ASK}"), "WORSE adapter.py:Ballot under none n=3: Ask: ")],
+    nightly=[
         ("none", 3, HALVED, "Beat: 96 sent, 48 in the baseline, +100.0 %, mostly in response to a timeout"),
         ("partition:halves,for={4}", 4, (SLEEP, RETRY), "under partition:halves,for=2.4s n=4: Ask: "),
         ("none", 3, ('"term": self.term}', '"term": self.term, "pad": 1}'), "payload bytes of Ask"),
@@ -133,6 +142,7 @@ def test_a_regression_in_the_imported_module_fails_and_is_named(regress, fault, 
     assert (code, says in said) == (1, True), said
 
 
+@pytest.mark.nightly
 def test_an_adapter_without_kind_is_guarded(regress):
     regress.only("none", 3, adapter=WITHOUT_KIND)
     for change in [HALVED, (ASK, f"{ASK}; {ASK}")]:
@@ -140,6 +150,7 @@ def test_an_adapter_without_kind_is_guarded(regress):
         assert (code, "n=3: Data: " in said) == (1, True), said
 
 
+@pytest.mark.nightly
 def test_a_leader_that_resigns_now_and_then_fails(regress):
     regress.only("observe:for={10}", 3)
     beat = 'self.send("beat", self.peers)'
@@ -148,6 +159,7 @@ def test_a_leader_that_resigns_now_and_then_fails(regress):
     assert (code, "nothing fails for a long time" in said) == (1, True), said
 
 
+@pytest.mark.usefixtures("few_trials")
 def test_renames_moved_lines_and_another_port_pass(regress):
     regress.only("leader-crash", 3)
     Path("adapter.py").unlink()
@@ -157,6 +169,7 @@ def test_renames_moved_lines_and_another_port_pass(regress):
     assert (code, "PASS: 1 case: 1 unchanged; the baseline has the old names" in said) == (0, True), said
 
 
+@pytest.mark.nightly
 def test_an_edited_timeout_is_compared_under_the_stored_faults_until_an_update(regress):
     def read_stored():
         entries = json.loads(Path("baseline.json").read_text())
@@ -175,7 +188,8 @@ def test_an_edited_timeout_is_compared_under_the_stored_faults_until_an_update(r
     assert regress(*longer) == (0, "PASS: 1 case: 1 unchanged\n")
 
 
-@pytest.mark.parametrize("draw", ["random.SystemRandom().random()", "uuid.uuid4().int % 1000 / 1000"])
+@pytest.mark.usefixtures("few_trials")
+@parametrize("draw", ["random.SystemRandom().random()"], nightly=["uuid.uuid4().int % 1000 / 1000"])
 def test_trials_that_do_not_repeat_are_named(regress, draw):
     regress.only("leader-crash", 5)
     assert "repeat" not in regress()[1]
@@ -183,6 +197,7 @@ def test_trials_that_do_not_repeat_are_named(regress, draw):
     assert "two runs of the same trial differ" in said
 
 
+@pytest.mark.nightly
 def test_a_program_that_stops_electing_fails_with_its_exception(regress):
     regress.only("leader-crash", 3)
     code, said = regress('message["kind"] == "vote"', 'message["knd"] == "vote"')
@@ -190,6 +205,7 @@ def test_a_program_that_stops_electing_fails_with_its_exception(regress):
     assert "a task raised KeyError: 'knd' (ballot.py, line 55)" in said
 
 
+@pytest.mark.nightly
 def test_the_printed_command_repeats_a_safety_violation(regress, tmp_path):
     regress.only("duplicate:0.9", 5)
     code, said = regress("self.votes.add(voter)", "self.votes.add(len(self.votes))")
@@ -199,6 +215,7 @@ def test_the_printed_command_repeats_a_safety_violation(regress, tmp_path):
     assert "two leaders" in done.stdout + done.stderr
 
 
+@pytest.mark.usefixtures("few_trials")
 def test_a_lease_with_two_holders_is_broken(regress):
     lease = '    model = replace(AsyncioNode.model, safety="lease")\n    kinds ='
     regress.only("none", 3)
@@ -208,6 +225,7 @@ def test_a_lease_with_two_holders_is_broken(regress):
     assert (code, "FAIL adapter.py:Ballot lease n=3: safety violation" in said) == (1, True), said
 
 
+@pytest.mark.nightly
 def test_a_budget_is_checked_up_to_eight_nodes(regress):
     regress.only("none", 3)
     code, said = regress(max_messages="10 n^2", verbose=True)
@@ -215,6 +233,7 @@ def test_a_budget_is_checked_up_to_eight_nodes(regress):
     assert regress(max_messages="n")[0] == 1
 
 
+@pytest.mark.usefixtures("few_trials")
 def test_the_output_has_no_empty_table_and_no_type_that_is_never_sent(regress):
     regress.only("leader-crash", 3)
     renames = ('"ask"', '"bid"', '"vote"', '"okay"')  # as long, so that the bytes stay

@@ -15,6 +15,7 @@ from tests import ROOT
 from tests.helpers import announcing_leader as leader
 from tests.helpers import raft_edits as edits
 from tests.helpers.gate import SmallGate
+from tests.helpers.nightly import parametrize
 
 FAULTS = ("none", "leader-crash", "partition:leader-alone,for=40ms")
 # By name: the edit of the older version, that of the newer, and the verdict
@@ -34,8 +35,8 @@ OMEGA = {
     # Longer trials may hold one more period, so compare needs more than one added broadcast
     "its storm after a longer timeout": ((), (*edits.OMEGA_STORM, *THRICE, *edits.set_default("timeout = 4")), "worse"),
 }
-CASES = [pytest.param(edits.RAFT, *case, id=name) for name, case in RAFT.items()]
-CASES += [pytest.param(edits.OMEGA, *case, id=name) for name, case in OMEGA.items()]
+CASES = {name: (edits.RAFT, *case) for name, case in RAFT.items()}
+CASES |= {name: (edits.OMEGA, *case) for name, case in OMEGA.items()}
 FOLDERS = count()
 
 
@@ -44,8 +45,10 @@ def run_mine(faults=FAULTS, trials=40):
     return eb.run(profile="pipes", algorithms="mine.py", **options, out=Path(f"run{next(FOLDERS)}"))
 
 
-@pytest.mark.parametrize(("source", "older", "newer", "verdict"), CASES)
-def test_the_gate_and_compare_agree(tmp_path, monkeypatch, capsys, source, older, newer, verdict):
+@pytest.mark.usefixtures("no_workers", "no_events", "shared_trials")
+@parametrize("name", ["storm", "slow failover"], nightly=CASES)
+def test_the_gate_and_compare_agree(tmp_path, monkeypatch, capsys, name):
+    source, older, newer, verdict = CASES[name]
     # The gate finds a rise that varies widely only in several sizes together
     cases = [*(f"under {fault} n=5" for fault in FAULTS), *(f"under leader-crash n={n}" for n in (4, 6))]
     regress = SmallGate(tmp_path, monkeypatch, capsys, cases)
@@ -61,9 +64,11 @@ def test_the_gate_and_compare_agree(tmp_path, monkeypatch, capsys, source, older
     assert (code == 1) == comparison.fails == (verdict == "worse")
 
 
-@pytest.mark.parametrize(
+@pytest.mark.usefixtures("no_workers", "no_events")
+@parametrize(
     ("older", "newer", "fails"),
-    [((), leader.BY_HEARTBEAT, False), ((), leader.BY_TWO_HEARTBEATS, True), (leader.BY_HEARTBEAT, (), True)],
+    [((), leader.BY_HEARTBEAT, False)],
+    nightly=[((), leader.BY_TWO_HEARTBEATS, True), (leader.BY_HEARTBEAT, (), True)],
     ids=["as many", "more", "the reverse"],
 )
 def test_both_let_heartbeats_replace_messages(tmp_path, monkeypatch, capsys, older, newer, fails):
@@ -74,6 +79,7 @@ def test_both_let_heartbeats_replace_messages(tmp_path, monkeypatch, capsys, old
     assert (code == 1, compare_results(before, run_mine(["none"], trials=20)).fails) == (fails, fails)
 
 
+@pytest.mark.nightly
 def test_compare_names_a_larger_type_and_ignores_a_longer_name(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
@@ -91,6 +97,7 @@ def test_compare_names_a_larger_type_and_ignores_a_longer_name(tmp_path, monkeyp
     assert reason.startswith("heartbeat bytes per second (Heartbeat) of Mine")
 
 
+@pytest.mark.usefixtures("no_workers", "no_events")
 def test_older_simulated_rows_have_no_idle_rates_to_compare(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("mine.py").write_text(edits.RAFT)
@@ -106,6 +113,7 @@ def test_older_simulated_rows_have_no_idle_rates_to_compare(tmp_path, monkeypatc
     assert "idle rates not compared: that needs" in judge_comparison(compare_results(crashes, crashes)).reason
 
 
+@pytest.mark.nightly
 def test_another_timeout_is_no_other_rate_of_heartbeats(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     runs = []
@@ -118,6 +126,7 @@ def test_another_timeout_is_no_other_rate_of_heartbeats(tmp_path, monkeypatch):
         assert {it.verdict for it in rates} == {Difference.SAME, Difference.CHANGED}
 
 
+@pytest.mark.nightly
 def test_compare_praises_nothing_that_a_slower_failover_has_bought(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     runs = []
@@ -132,6 +141,7 @@ def test_compare_praises_nothing_that_a_slower_failover_has_bought(tmp_path, mon
     assert verdicts["downtime_s"] is Difference.SLOWER
 
 
+@pytest.mark.nightly
 def test_a_fail_for_traffic_names_the_split_brain_that_it_has_ended(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     lease = (ROOT / "bench/docs/programs/majority_lease.py").read_text()
@@ -144,6 +154,7 @@ def test_a_fail_for_traffic_names_the_split_brain_that_it_has_ended(tmp_path, mo
     assert verdict.reason.endswith("in 0 of 20 trials, before in 20 of 20")
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("older", "newer", "fault", "says"),
     [
@@ -160,13 +171,14 @@ def test_another_timeout_excuses_heartbeats_only_if_the_fault_ends(tmp_path, mon
     assert judge_comparison(compare_results(*runs)).reason.startswith(says)
 
 
-@pytest.mark.parametrize(
+@pytest.mark.usefixtures("no_workers", "no_events")
+@parametrize(
     ("storm", "fault", "says"),
     [
         (True, "partition:leader-alone,for=20ms", "heartbeats per second"),
         (False, "partition:leader-alone,for=20ms", "no regression"),
-        (False, "crash:f1,for=40ms+crash:f2,for=40ms", "no regression"),
     ],
+    nightly=[(False, "crash:f1,for=40ms+crash:f2,for=40ms", "no regression")],
 )
 def test_a_longer_timeout_excuses_heartbeats_only_up_to_the_idle_rate(tmp_path, monkeypatch, storm, fault, says):
     monkeypatch.chdir(tmp_path)
@@ -179,6 +191,7 @@ def test_a_longer_timeout_excuses_heartbeats_only_up_to_the_idle_rate(tmp_path, 
     assert judge_comparison(compare_results(before, run_mine(["none", fault], trials=20))).reason.startswith(says)
 
 
+@pytest.mark.nightly
 def test_a_longer_timeout_excuses_no_rise_away_from_the_idle_rate(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     plain = edits.OMEGA.replace(*edits.set_default("senders = 'leader'; timeout = 3"))
@@ -192,6 +205,7 @@ def test_a_longer_timeout_excuses_no_rise_away_from_the_idle_rate(tmp_path, monk
     assert rate.verdict is Difference.WORSE
 
 
+@pytest.mark.nightly
 def test_a_shorter_timeout_that_notices_a_brief_partition_is_no_storm(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     runs = []
@@ -202,6 +216,7 @@ def test_a_shorter_timeout_that_notices_a_brief_partition_is_no_storm(tmp_path, 
     assert (rate.ratio > 1.3, rate.verdict) == (True, Difference.CHANGED)
 
 
+@pytest.mark.nightly
 def test_a_quicker_failover_is_no_storm_under_any_fault_that_ends(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     faults = ["cut:leader", "loss:0.999,on=leader", "delay:12ms,on=leader", "leader-crash+duplicate:0.9"]
@@ -213,6 +228,7 @@ def test_a_quicker_failover_is_no_storm_under_any_fault_that_ends(tmp_path, monk
     assert rates == [Difference.CHANGED] * len(faults)
 
 
+@pytest.mark.nightly
 def test_a_longer_timeout_that_keeps_a_slow_leader_has_the_idle_rate(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     faults = ["delay:12ms,on=leader", "delay:12ms,on=leader+observe:for=100ms"]

@@ -92,12 +92,19 @@ def test_without_a_baseline_it_fails_in_ci(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
-def test_what_got_worse_needs_a_word(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
+@pytest.fixture
+def one_sampled_case(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Gate in this process, with one sampled case and no search for worst cases."""
+    monkeypatch.setattr(sampled_gate, "list_cases", lambda name, _: [SampledCase(name, 5, "none")])
+    monkeypatch.setattr("bench.regress.worst_cases.WORST_SIZES", ())
+    monkeypatch.setattr("bench.regress.gate.map_parallel", map)
+    monkeypatch.setattr("bench.regress.baseline_update.list_unreached", lambda name, cases: [])
+
+
+@pytest.mark.usefixtures("one_sampled_case")
+def test_what_got_worse_needs_a_word(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "baseline.json"
     write_baseline(path, {"omega heartbeats n=5": 160, "omega odd n=7": 3, "ring all n=4": 8})
-    monkeypatch.setattr(sampled_gate, "list_cases", lambda name, _: [SampledCase(name, 5, "none")])
     words = ("omega", str(path), True, None, None, None, True, False)
     assert regress.run_and_judge(*words) == 1
     said = capsys.readouterr().out
@@ -115,12 +122,10 @@ def test_what_got_worse_needs_a_word(
     assert isinstance(entries["omega under none n=5"], CountSample)
 
 
-def test_a_baseline_of_an_earlier_version_still_fits(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
+@pytest.mark.usefixtures("one_sampled_case")
+def test_a_baseline_of_an_earlier_version_still_fits(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     old = tmp_path / "old.json"
     old.write_text('{"omega heartbeats n=5": 160, "omega slow:node=0,factor=20 perfect all n=4": 9, "ring all n=4": 8}')
-    monkeypatch.setattr(sampled_gate, "list_cases", lambda name, _: [SampledCase(name, 5, "none")])
     assert regress.run_and_judge("omega", str(old), False, None, None, None, True, False) == 1
     said = capsys.readouterr().out
     assert "WORSE omega heartbeats n=5: 160 -> 200, +25.0 %" in said
@@ -141,6 +146,7 @@ with LauncherClient(("chang_roberts",)) as engine:
 """
 
 
+@pytest.mark.nightly
 def test_real_nodes_that_hear_of_a_return_twice_are_seen(tmp_path: Path) -> None:
     for part in ("algorithms", "bench"):
         copytree(ROOT / part, tmp_path / part, ignore=ignore_patterns("docs", "__pycache__"))

@@ -11,6 +11,7 @@ from bench.regress import main
 from bench.regress.baseline import identity_of, read_baseline
 from bench.trial import resolve
 from tests.helpers.gate import BASELINE, LCR, SmallGate
+from tests.helpers.nightly import parametrize
 from tests.helpers.projects import commit, git
 
 BID = "self.send(NEXT, Token(self.id))"
@@ -73,8 +74,8 @@ def read_advice(update, names):
     return words[words.index("-a") + 1]
 
 
-@pytest.mark.parametrize("way", ["merge names", "merge main", "rebase main"])
-@pytest.mark.parametrize("name", ["mine.py:Ring", "more.py:LCR", "zoo.py:LCR", "src/more.py:LCR", "src/mine.py:LCR"])
+@parametrize("way", ["merge main"], nightly=["merge names", "rebase main"])
+@parametrize("name", ["mine.py:Ring", "zoo.py:LCR"], nightly=["more.py:LCR", "src/more.py:LCR", "src/mine.py:LCR"])
 def test_an_update_keeps_what_the_other_branch_accepted(update, name, way):
     diverge(update, lambda: (rename(name), update(name)))
     git(HERE, "checkout", "main" if way == "merge names" else "names")

@@ -34,6 +34,7 @@ def test_heartbeats_replace_only_what_the_same_trial_has_saved(rises, savings, m
     assert mark_replacements(rises, savings) == marks
 
 
+@pytest.mark.nightly
 def test_a_repeated_announcement_is_named(tmp_path, monkeypatch, capsys):
     regress = SmallGate(tmp_path, monkeypatch, capsys, ["under none n=3"])
     regress(source=leader.SOURCE, update=True)

@@ -19,7 +19,7 @@ from tests.helpers.nightly import parametrize
 # The mean with random ids, when all nodes start
 MEAN_CLASSES = {
     "O(n log n)": "hirschberg_sinclair franklin dolev_klawe_rodeh peterson higham_przytycka itai_rodeh afek_gafni",
-    "O(n²)": "ring lamport randomized lelann paxos viewstamped invitation",
+    "O(n²)": "bully ring lamport randomized lelann paxos viewstamped invitation",
 }
 
 
@@ -27,6 +27,8 @@ def test_an_update_writes_nothing_while_a_case_is_broken(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(sampled_gate, "list_cases", lambda name, _: [SampledCase(name, 5, "leader-crash")])
+    monkeypatch.setattr(gate, "map_parallel", map)
+    monkeypatch.setattr("bench.regress.worst_cases.WORST_SIZES", ())
     name = write_roll_call(tmp_path / "mine.py", 'all=Bounds("≤ 3n")')
     path = tmp_path / "baseline.json"
     assert main.run_and_judge(name, str(path), True, None, None, None, True, False, because="so") == 1
@@ -48,14 +50,10 @@ def test_a_quadratic_algorithm_cannot_claim_n_log_n(tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("short_series")
-@pytest.mark.parametrize(
+@parametrize(
     ("declared", "series", "fails"),
-    [
-        ("O(mD)", "all random", False),
-        ("O(m)", "all random", True),
-        ("O(nD)", "all random on a hypercube", True),
-        ("O(m log m)", "all random on a hypercube", False),
-    ],
+    [("O(mD)", "all random", False), ("O(m)", "all random", True)],
+    nightly=[("O(nD)", "all random on a hypercube", True), ("O(m log m)", "all random on a hypercube", False)],
 )
 def test_a_class_in_links_and_diameter_is_enforced(tmp_path: Path, declared: str, series: str, fails: bool) -> None:
     results = {it.name: it for it in check_scaling(write_flood_max(tmp_path / "mine.py", declared))}
@@ -64,7 +62,7 @@ def test_a_class_in_links_and_diameter_is_enforced(tmp_path: Path, declared: str
 
 @parametrize(
     ("name", "declared"),
-    [("chang_roberts", "O(n log n)"), ("bully", "O(n²)")],
+    [("chang_roberts", "O(n log n)")],
     nightly=[(name, text) for text, names in MEAN_CLASSES.items() for name in names.split()],
 )
 def test_a_textbook_algorithm_is_in_its_class(name: str, declared: str) -> None:
@@ -88,6 +86,7 @@ def test_a_message_that_only_a_large_parameter_causes_fails(tmp_path: Path) -> N
     assert failed.move.increase.kind == "Coordinator"
 
 
+@pytest.mark.nightly
 def test_an_accepted_update_passes_in_every_output(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(sampled_gate, "list_cases", lambda name, _: [SampledCase(name, 5, "leader-crash")])

@@ -46,6 +46,7 @@ def check(algorithm, before=(), budget=None, search=False):
     return list(check_worst_cases(WorstCaseJob(algorithm, stored, search), budget))
 
 
+@pytest.mark.nightly
 def test_a_budget_fails_on_ids_that_are_neither_sorted_nor_random():
     *_, result = check("franklin", budget=parse_budget("1.25 n log n + 6n - 1"))
     assert (result.n, result.messages, bool(result.wrong)) == (16, 176, True)

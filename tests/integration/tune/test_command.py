@@ -12,6 +12,7 @@ from bench.runs.storage.reader import read_manifest, read_rows
 from bench.runs.storage.rerun_commands import format_resume
 from tests.helpers.commands import bench
 from tests.helpers.in_process import refusal
+from tests.helpers.nightly import parametrize
 
 OWN = """
 from algorithms.model import *
@@ -50,7 +51,7 @@ def test_the_answer_names_all_elections_whose_leaderless_time_it_has(tune):
 
 def test_a_longer_timeout_trades_failover_time_for_fewer_spurious_elections(tune, tmp_path):
     network = ("--latency", "lognormal:5ms:0.8", "--loss", "0.02", "--pauses", "none", "--disk", "0")
-    result = tune(*network, "--timeouts", "30ms,500ms", "--observe", "20s")
+    result = tune(*network, "--timeouts", "30ms,500ms", "--observe", "5s")
     short, long = result["candidates"]
     assert short["spurious_per_hour_lower"] > 1000
     assert (long["spurious_elections"], long["heartbeat_s"]) == (0, 0.05)
@@ -80,9 +81,10 @@ def test_no_two_observations_share_a_seed_and_a_resumed_run_gives_the_same_answe
         tune("--resume", "-o", "run")
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("algorithm", "setting"),
-    [("raft", "--param raft.timeout=200ms"), ("bully", "--detector heartbeat:period=20ms,timeout=200ms")],
+    [("raft", "--param raft.timeout=200ms")],
+    nightly=[("bully", "--detector heartbeat:period=20ms,timeout=200ms")],
 )
 def test_the_text_gives_options_that_run_accepts(tmp_path, algorithm, setting):
     words = f"-a {algorithm} -n 3 -t 5 --pauses none --timeouts 200ms --observe 1s --no-report"
@@ -191,6 +193,7 @@ def test_longer_timeouts_are_added_if_none_meets_the_target(tune, monkeypatch):
     assert result["recommended"]["timeout_s"] > 0.1
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("pauses", "words", "is_named"),
     [

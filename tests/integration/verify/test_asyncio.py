@@ -14,6 +14,7 @@ from bench.verify.timelines.timeline import Kind, TimedFault, to_fault
 from bench.verify.timelines.trial import Outcome, TimelineTrial
 from tests.helpers.asyncio_programs import BALLOT, VOTE, numbers
 from tests.helpers.commands import bench
+from tests.helpers.nightly import parametrize
 
 # The highest address that a node has heard from leads. Each case below changes one thing
 HIGHEST = """
@@ -69,6 +70,7 @@ def verify(folder, algorithm, *words, code=0):
     return json.loads(bench("verify", "-a", algorithm, "--json", *words, cwd=folder, code=code).stdout)
 
 
+@pytest.mark.nightly
 def test_a_forgotten_vote_is_found_and_its_command_replays_it(tmp_path):
     done = bench("verify", "-a", BALLOT, "--json", cwd=tmp_path, code=1)
     (system,) = json.loads(done.stdout)["systems"]
@@ -81,7 +83,7 @@ def test_a_forgotten_vote_is_found_and_its_command_replays_it(tmp_path):
     assert json.loads(replayed.stdout)["violations"] > 0
 
 
-@pytest.mark.parametrize("sizes", ["3", "3,4"])
+@parametrize("sizes", ["3"], nightly=["3,4"])
 def test_a_pass_says_that_only_timelines_were_searched(tmp_path, sizes):
     found = verify(tmp_path, BALLOT, "-n", sizes, "--recoveries", "0", "--timelines", "10")
     assert "only timelines were searched" in found["reason"]

@@ -9,18 +9,19 @@ from bench.verify import timeline_options
 from bench.verify.conformance.model_checks import check_interleavings
 from bench.verify.purity import check_pickling, check_purity
 from tests.helpers.commands import bench
+from tests.helpers.nightly import parametrize
 
 MODULE = "tests.user_algorithms.timed"
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("name", "timelines", "code", "reason"),
     [
-        ("PunctualLease", 20, 0, "no violation in 20 timelines"),  # it reads in `init`
         ("Hesitant", 20, 0, "no violation in 20 timelines"),  # it handles no fault
         ("Impatient", 20, 1, "two leaders in one election"),  # it is safe if no time passes
         ("Hesitant", 0, 3, "only timelines can check it"),
     ],
+    nightly=[("PunctualLease", 20, 0, "no violation in 20 timelines")],  # it reads in `init`
 )
 def test_the_timelines_decide(name, timelines, code, reason, tmp_path):
     words = ("-a", f"{MODULE}:{name}", "--timelines", str(timelines), "-o", str(tmp_path), "--json")
@@ -37,6 +38,7 @@ def test_what_only_the_model_checker_can_do_is_refused(command, tmp_path):
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.nightly
 def test_the_conformance_checks_keep_the_time(monkeypatch):
     monkeypatch.setattr(timeline_options, "DEFAULT_TIMELINES", 20)
     engine = CheckedSimulator()

@@ -78,7 +78,7 @@ def small_checks(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.usefixtures("small_checks")
-@parametrize("algorithm", SAMPLE, nightly=ALGORITHMS)
+@parametrize("algorithm", ["bully", "chang_roberts"], nightly=ALGORITHMS)
 def test_the_catalogue_passes(algorithm: str) -> None:
     for check in applying(algorithm):
         if check.name not in TOGETHER:
@@ -109,11 +109,12 @@ def test_scenarios_repeat_in_processes_that_hash_differently() -> None:
 
 
 # The nightly suite compares the engines for all algorithms, and so does `make regress`
-@pytest.mark.parametrize("algorithm", ["bully", "chang_roberts", "omega"])
+@parametrize("algorithm", ["bully"], nightly=["chang_roberts", "omega"])
 def test_real_processes_and_the_simulation_agree(algorithm: str, engine: LauncherClient) -> None:
     check_parity(algorithm, engine)
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("small_checks")
 def test_a_suite_passes_on_real_processes() -> None:
     assert run_conformance("peterson", "processes") == 0

@@ -97,6 +97,7 @@ def test_a_pass_without_a_bound_names_no_term(tmp_path: Path) -> None:
     assert not any("term" in text for text in (found.reason, *found.limits))
 
 
+@pytest.mark.nightly
 def test_a_pass_of_several_systems_names_their_last_terms() -> None:
     said = list[str]()
     options = VerifyOptions(algorithms=(f"{BUGS}:Claims", "ring"), nodes=(2,), crashes=0)

@@ -60,6 +60,7 @@ def test_a_holder_that_outstays_its_lease_fails_and_replays(tmp_path: Path) -> N
     assert replayed.splitlines()[-1] == f"FAIL: {found['reason']}"
 
 
+@pytest.mark.nightly
 def test_a_pass_says_that_a_node_was_isolated(tmp_path: Path) -> None:
     found, said = examine(STORE, tmp_path)
     assert found.outcome == Decision.PASS
@@ -118,17 +119,20 @@ def test_only_safety_on_lossy_channels_is_checked_with_an_isolated_node(algorith
 # -- leases --------------------------------------------------------------------------------------
 
 
+@pytest.mark.nightly
 def test_terms_excuse_two_leaders_unless_they_hold_a_lease(tmp_path: Path) -> None:
     assert examine(f"{BUGS}:WithTerms", tmp_path, 100)[0].outcome == Decision.PASS
     assert examine(f"{BUGS}:LeaseWithTerms", tmp_path, 100)[0].reason.startswith(TWO_LEADERS)
 
 
+@pytest.mark.nightly
 def test_a_late_reply_breaks_a_lease_that_reuses_its_round_numbers(tmp_path: Path) -> None:
     found, said = examine(f"{BUGS}:TakesLateReplies", tmp_path)
     assert (found.outcome, found.reason.startswith(TWO_LEADERS)) == (Decision.FAIL, True)
     assert "with late messages" in said
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("name", ["CountsRounds", "DrawsNonces"])
 def test_a_safe_lease_whose_states_never_recur_is_inconclusive(name: str, tmp_path: Path) -> None:
     found, _ = examine(f"{BUGS}:{name}", tmp_path, limit=5_000)
@@ -147,6 +151,7 @@ def test_conformance_searches_a_synchronous_lease_within_its_model() -> None:
     assert search_bounded(STORE) is None
 
 
+@pytest.mark.nightly
 def test_the_example_fails_if_its_holder_stays_a_little_too_long(tmp_path: Path) -> None:
     assert examine(LEASE, tmp_path, 10.1, crashes=1)[0].reason.startswith(TWO_LEADERS)
 
@@ -176,6 +181,7 @@ def test_a_typed_limit_holds_in_the_simulations_of_a_lease(limit: str, forgetful
     assert not find_failed_lease(make_options(forgetful, crashes=1, typed=frozenset([limit])), system)
 
 
+@pytest.mark.nightly
 def test_a_grantor_that_forgets_its_promise_fails_and_replays(forgetful: str, tmp_path: Path) -> None:
     found, _ = examine(forgetful, tmp_path, crashes=1)
     assert (found.outcome, found.reason.endswith("its grantors restart")) == (Decision.FAIL, True)
@@ -184,6 +190,7 @@ def test_a_grantor_that_forgets_its_promise_fails_and_replays(forgetful: str, tm
     assert TWO_LEADERS in again.stderr
 
 
+@pytest.mark.nightly
 def test_a_restart_of_a_follower_does_not_make_a_cut_too_short(tmp_path: Path) -> None:
     fault = "cut:leader-f1,for=60ms+crash:f2,at=20ms,for=1ms"
     run = eb.run(

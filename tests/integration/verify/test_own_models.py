@@ -38,9 +38,10 @@ def test_a_correct_algorithm_passes_verify(name: str, tmp_path: Path) -> None:
     assert ("only sampled: other ids" in system["limits"]) == (name in ("auction", "census", "hash_tree"))
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("name", "kind"),
-    [("backoff", "Backoff"), ("quiet_bully", "QuietBully"), ("auction", "Auction"), ("walker", "Walker")],
+    [("backoff", "Backoff"), ("auction", "Auction")],
+    nightly=[("quiet_bully", "QuietBully"), ("walker", "Walker")],
 )
 def test_the_style_of_an_algorithm_is_not_held_against_it(name: str, kind: str) -> None:
     for check in (check_imports, check_purity, check_order):

@@ -81,6 +81,7 @@ def test_a_fault_that_could_not_happen_is_not_passed(recoveries: int, outcome: s
     assert any("tolerates 0 crashed nodes" in limit for limit in finding.limits)
 
 
+@pytest.mark.nightly
 def test_a_handler_that_no_engine_calls_is_not_passed(tmp_path: Path) -> None:
     source = (ROOT / "bench/docs/programs/rollcall.py").read_text()
     (tmp_path / "usurp.py").write_text(f"{source}\n    def on_recover(self, record):\n        self.elect(self.id)\n")

@@ -108,6 +108,7 @@ def test_only_a_typed_number_of_crashes_is_a_limit():
     assert count_most(draw("raft", crashes=1)) == 1 < count_most(draw("raft"))
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("algorithm", "typed", "down"),
     [
@@ -127,6 +128,7 @@ def test_a_majority_is_down_only_if_it_restarts_with_its_promises(algorithm, typ
     assert most == down
 
 
+@pytest.mark.nightly
 def test_a_leader_must_follow_a_restart_of_all_nodes():
     algorithm = "tests.faulty_algorithms.restart_bugs:WaitsForAPeer"
     search = search_of(algorithm)
@@ -136,7 +138,7 @@ def test_a_leader_must_follow_a_restart_of_all_nodes():
     assert Outcome.OUTSIDE_MODEL not in outcomes
 
 
-@pytest.mark.parametrize("bug", ["GrantsAfterRestart", "WaitsOnePeriod"])
+@parametrize("bug", ["WaitsOnePeriod"], nightly=["GrantsAfterRestart"])
 def test_a_quick_restart_meets_a_partial_cut(bug):
     search = search_of(f"tests.faulty_algorithms.restart_bugs:{bug}")
     assert Outcome.UNSAFE in map(search.judge, range(1000))
@@ -201,7 +203,7 @@ def test_every_detector_gets_crashes_without_a_restart():
 # -- the verdict on a timeline ---------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("algorithm", ["bully", STP, f"{KNOWN_BUGS}/raft.py:QuorumOfConnectedPeers", DEADLOCKS])
+@parametrize("algorithm", [f"{KNOWN_BUGS}/raft.py:QuorumOfConnectedPeers"], nightly=["bully", STP, DEADLOCKS])
 def test_a_timeline_fails_where_run_does(algorithm):
     outcomes = set()
     for trial in draw(algorithm, 200) + ([find(algorithm)] if algorithm == DEADLOCKS else []):
@@ -214,7 +216,7 @@ def test_a_timeline_fails_where_run_does(algorithm):
     assert len(outcomes) > 1
 
 
-@pytest.mark.parametrize("algorithm", ["raft", "paxos"])
+@parametrize("algorithm", ["raft"], nightly=["paxos"])
 def test_the_shortcut_for_healthy_links_changes_no_row(algorithm):
     for trial in draw(algorithm, 80):
         scenario = replace(trial.make_scenario(), latency="")
@@ -231,6 +233,7 @@ def test_a_finding_survives_the_timing_of_real_processes():
     assert shrinker.count_repeats(edge) < shrinker.count_repeats(shrink(search, edge)) == len(LATE_STARTS)
 
 
+@pytest.mark.nightly
 def test_a_slow_recovery_is_no_deadlock():
     stuck = find(DEADLOCKS)
     slow = stuck._replace(cluster=replace(stuck.cluster, algorithm=f"{ELECTORS}:RestsAfterResigning"))
@@ -238,19 +241,21 @@ def test_a_slow_recovery_is_no_deadlock():
     assert (stuck.judge(), slow.judge()) == (Outcome.STUCK, Outcome.PASSED)
 
 
+@pytest.mark.nightly
 def test_a_flood_of_duplicates_is_a_limit_and_no_failure():
     system, _ = verify(f"{ELECTORS}:PassesNewsOn", "--replay", "0!", "--timelines", "30")
     (flooded,) = re.findall(r"(\d+) more timelines? in which duplicates multiplied", str(system["limits"]))
     assert system["timelines"] == 30 - int(flooded)
 
 
+@pytest.mark.nightly
 def test_run_advises_no_more_time_to_nodes_that_never_agree():
     scenario = find(f"{KNOWN_BUGS}/lease.py:LeadsAfterLosingTheLease").make_scenario()
     assert "nodes do not agree on a leader, even in" in explain_horizon(make_row(scenario), scenario)
 
 
 @parametrize("seed", [3], nightly=range(1, 11))
-@pytest.mark.parametrize("bug", ["ForgetsVote", "FollowsStaleLeader", "ResignsWithoutTimer"])
+@parametrize("bug", ["ForgetsVote"], nightly=["FollowsStaleLeader", "ResignsWithoutTimer"])
 def test_the_search_finds_a_bug_and_every_fault_that_remains_is_needed(bug, seed):
     search = search_of(f"{ELECTORS}:{bug}", seed)
     _, failed = search.run(5000)
@@ -261,12 +266,13 @@ def test_the_search_finds_a_bug_and_every_fault_that_remains_is_needed(bug, seed
         assert small._replace(timeline=substitute(small.timeline, place)).judge() != failed.judge()
 
 
+@pytest.mark.nightly
 def test_duplicates_meet_the_election_that_other_faults_cause():
     trial = find(f"{ELECTORS}:CountsVotesTwice")
     assert (trial.judge(), Kind.DUPLICATION in list_kinds([trial])) == (Outcome.UNSAFE, True)
 
 
-@parametrize("count", [100], nightly=[5000])
+@parametrize("count", [20], nightly=[5000])
 @pytest.mark.parametrize("algorithm", [*FAULT_TOLERANT, *EXAMPLES, VRRP], ids=lambda name: Path(name).stem)
 def test_a_correct_algorithm_passes(algorithm, count):
     outcomes = Counter(map(search_of(algorithm).judge, range(count)))
@@ -274,6 +280,7 @@ def test_a_correct_algorithm_passes(algorithm, count):
     assert outcomes[Outcome.PASSED] > 0.85 * count
 
 
+@pytest.mark.nightly
 def test_the_result_depends_on_the_seed_and_not_on_the_cores(monkeypatch):
     found = []
     for seed, cores in [(3, 1), (3, 3), (9, 3)]:
@@ -309,7 +316,7 @@ def test_a_fault_names_its_nodes_by_id_and_role(fault, words):
     assert describe_timeline(trial, Simulate().run(trial.make_scenario())) == [words]
 
 
-@pytest.mark.parametrize("algorithm", ["paxos", STP, VRRP], ids=lambda name: Path(name).stem)
+@parametrize("algorithm", ["paxos"], nightly=[STP, VRRP], ids=lambda name: Path(name).stem)
 def test_the_command_runs_the_same_trial(algorithm, tmp_path):
     scenarios = [trial.make_scenario() for trial in draw(algorithm, 20)]
     valid = [it for it in scenarios if not make_row(it).invalid_reason]
@@ -339,6 +346,7 @@ def test_a_finding_is_told_drawn_and_repeated(deadlock, tmp_path):
     assert "deadlock" in bench(*split_run(system["replay"]), "--no-report", "-o", str(tmp_path / "run"), code=1).stderr
 
 
+@pytest.mark.nightly
 @pytest.mark.timing(reason="real processes must elect the same leaders as the simulation")
 def test_a_finding_repeats_on_real_processes(deadlock, tmp_path):
     system, _, _ = deadlock
@@ -346,6 +354,7 @@ def test_a_finding_repeats_on_real_processes(deadlock, tmp_path):
     assert "deadlock" in bench(*words, "--no-report", "-o", str(tmp_path / "run"), code=1).stderr
 
 
+@pytest.mark.nightly
 def test_the_last_line_is_short_and_the_limits_stand_above_it():
     system, lines = verify("raft", "-n", "2", "--timelines", "20")
     assert lines[-1] == f"PASS: no violation in all {system['states']:,} states of 2 nodes, nor in 20 timelines"
@@ -358,17 +367,17 @@ def test_an_inconclusive_search_counts_its_timelines_too():
     assert lines[-1].endswith(f"(no violation in {system['states']} states and 20 timelines)")
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("words", "count"),
     [
         ("omega --hunt 1", 0),
         ("omega --replay 0!", 0),
-        ("omega --hunt 1 --timelines 7", 7),
         ("omega --replay 0! --timelines 7", 7),
         ("omega -n 2 --timelines 0", 0),
         ("ring -n 2 --timelines 7", 0),
         ("bully -n 2 --crashes 0", 0),
     ],
+    nightly=[("omega --hunt 1 --timelines 7", 7)],
 )
 def test_when_timelines_are_searched(words, count):
     system, _ = verify(*words.split())
@@ -379,6 +388,7 @@ def test_too_many_timelines_are_refused():
     assert "are too many" in bench("verify", "-a", "bully", "--timelines", "1000000000", code=2).stderr
 
 
+@pytest.mark.nightly
 def test_timelines_end_a_long_search(monkeypatch, tmp_path):
     monkeypatch.setattr("bench.verify.timeline_step.LONG_SEARCH", 1)
     monkeypatch.setattr("bench.verify.model_check.search_variations", lambda *_: pytest.fail("the search went on"))
@@ -387,11 +397,13 @@ def test_timelines_end_a_long_search(monkeypatch, tmp_path):
     assert verify_size(options, algorithm, 3, print).timeline["n"] == 5
 
 
+@pytest.mark.nightly
 def test_all_ids_limit_no_size():
     _, lines = verify("omega", "--ids", "all", "--hunt", "1", "--timelines", "5")
     assert any(line.startswith("omega  n=3,4,5: no violation in 5") for line in lines)
 
 
+@pytest.mark.nightly
 def test_a_timer_that_outlasts_the_faults_is_a_limit():
     words = ("--param", "zookeeper_fle.finalize_wait=150", "--hunt", "1", "--timelines", "1")
     system, _ = verify("zookeeper_fle", *words)
@@ -407,6 +419,7 @@ def test_an_exception_names_its_node_by_id(tmp_path):
     assert system["n"] == 5  # although the main search had three nodes
 
 
+@pytest.mark.nightly
 def test_the_diagram_ends_a_leadership_at_the_deadlock():
     scenario = find(DEADLOCKS).make_scenario()
     _, log = SimulateEngine().describe(scenario, *record(scenario))
@@ -416,6 +429,7 @@ def test_the_diagram_ends_a_leadership_at_the_deadlock():
     assert max(span.end for span in diagram.spans if span.kind == "leads") == diagram.failure[0]
 
 
+@pytest.mark.nightly
 def test_a_program_gets_fewer_timelines_which_find_its_bug(tmp_path):
     program = make_program(tmp_path, "ticking-lease")
     count, why = choose_count(VerifyOptions(algorithms=(program,), nodes=(3,), timelines=None), program, 3)
@@ -426,6 +440,7 @@ def test_a_program_gets_fewer_timelines_which_find_its_bug(tmp_path):
     assert failed.judge() == Outcome.UNSAFE
 
 
+@pytest.mark.nightly
 def test_a_storm_in_a_timeline_is_stopped_and_named():
     _, failed = search_of("tests.faulty_algorithms.storm:Refusing").run(50)
     what, details = describe_failure(failed, make_row(failed.make_scenario()), log=None)

@@ -9,6 +9,7 @@ import pytest
 
 from tests import ROOT
 from tests.helpers.commands import bench
+from tests.helpers.nightly import parametrize
 from tests.helpers.user_algorithms import USER_ALGORITHMS
 
 
@@ -37,11 +38,10 @@ def test_verify_gives_the_worst_verdict(options: str, code: int, verdict: str, e
     assert all("--replay" in system["replay"] for system in found["systems"] if system["verdict"] == "FAIL")
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("options", "kept"),
-    [
-        ("-a ring -n 2,3 --limit 50 -s 4", "-n 2,3 -s 4"),
-        ("-a ring -n 2 --limit 5 --timelines 0", "--timelines 5000"),
+    [("-a ring -n 2,3 --limit 50 -s 4", "-n 2,3 -s 4"), ("-a ring -n 2 --limit 5 --timelines 0", "--timelines 5000")],
+    nightly=[
         ("-a omega --limit 10 --duplicates 0 --timelines 5", "--duplicates 0"),
         ("-a raft -n 2 --recoveries 1 --hunt 1 --timelines 5", "-n 3 --recoveries 1"),
     ],
@@ -73,6 +73,7 @@ def test_conformance_lists_its_checks() -> None:
     assert (found["verdict"], verdicts["agreement"], verdicts["knowledge"]) == ("FAIL", "FAIL", "PASS")
 
 
+@pytest.mark.nightly
 def test_regress_lists_its_cases() -> None:
     found = run_json("regress", "-a", "tests.helpers.nodes:Doubled", "-x", code=1)
     (case,) = found["cases"]
@@ -80,6 +81,7 @@ def test_regress_lists_its_cases() -> None:
     assert bench("regress", "--show", "ring all n=2", "--json", code=2).stdout == ""
 
 
+@pytest.mark.nightly
 def test_a_pass_of_several_systems_names_those_that_were_only_sampled() -> None:
     found = run_json("verify", "-a", f"chang_roberts,{USER_ALGORITHMS['census']}", "-n", "2", code=0)
     assert ["only sampled: other ids" in system["limits"] for system in found["systems"]] == [False, True]

@@ -42,7 +42,8 @@ CRASHES = (
     "MixesRounds",
     "OnceAlive",
 )
-SAMPLE = [name for name in list(NODES)[::8] if name not in ("Forgetful", "TalksForever", "Steady")]  # these take long
+SLOW = ("Forgetful", "TalksForever", "Steady", "Unlucky", "Roll", "MixesRounds", "Delegates")
+SAMPLE = [name for name in list(NODES)[::8] if name not in SLOW]
 
 
 @parametrize("name", SAMPLE, nightly=NODES)

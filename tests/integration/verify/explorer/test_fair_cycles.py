@@ -15,6 +15,7 @@ from bench.verify.first_walks import walk_first
 from bench.verify.options import VerifyOptions, make_system
 from bench.verify.replay_walk_shrink import find_by_random_walks, follow_schedule
 from bench.verify.violation import Violation
+from tests.helpers.nightly import parametrize
 
 
 def test_parts_in_which_each_state_leads_to_all_others() -> None:
@@ -45,7 +46,13 @@ def test_steps_are_found_once_to_judge_endless_executions(monkeypatch: pytest.Mo
     assert found.states == len(asked) == asked.total()
 
 
-@pytest.mark.parametrize(("name", "is_stuck"), [("NeverReplaces", True), ("Replaces", False)])
+def test_a_search_finds_a_timer_that_is_always_restarted() -> None:
+    algorithm = "tests.faulty_algorithms.timer_bugs:NeverReplaces"
+    system = make_system(VerifyOptions(algorithms=(algorithm,), nodes=(3,)), algorithm, (1, 2, 3))
+    assert explore(system, 10_000).violation == UNDECIDED
+
+
+@parametrize(("name", "is_stuck"), [("Replaces", False)], nightly=[("NeverReplaces", True)])
 def test_a_timer_that_is_always_restarted_need_not_fire(name: str, is_stuck: bool) -> None:
     algorithm = f"tests.faulty_algorithms.timer_bugs:{name}"
     options = VerifyOptions(algorithms=(algorithm,), nodes=(3,))

@@ -355,7 +355,7 @@ def take_silence_for_a_yes(self: Viewstamped, name: str) -> None:
     self.lead()
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("method", "wrong", "says", "schedule"),
     [
         (
@@ -363,13 +363,15 @@ def take_silence_for_a_yes(self: Viewstamped, name: str) -> None:
             ask_nobody_again,
             "nothing more happens, and not all have the same live leader: node 0 has 2, node 1 has 2, node 2 has none",
             "0! 1! 2! 0<1 0<2 1<0 1<0 0<1 1<2 2<0 1<2 2<1 2-1",
-        ),
+        )
+    ],
+    nightly=[
         (
             "on_timeout",
             take_silence_for_a_yes,
             "node 2 elects 3, but 2 is already elected",
             "0! 1! 2! 0<1 0<2 1<0 1<0 0<1 1<2 2<0 1<2 2<1 2-1 2@wait",
-        ),
+        )
     ],
 )
 def test_what_only_a_loss_reveals_is_caught(
@@ -431,6 +433,7 @@ def test_who_never_comes_to_agree_is_found() -> None:
     assert found.violation == UNDECIDED
 
 
+@pytest.mark.nightly
 def test_bully_elects_two_leaders_when_timers_are_late(tmp_path: Path) -> None:
     said: list[str] = []
     question = VerifyOptions(algorithms=("bully",), nodes=(3,), late=True, epochs=2, out=tmp_path)
@@ -503,7 +506,7 @@ def test_a_hunt_finds_a_planted_fault_and_shrinks_it() -> None:
     assert shrunk > 0
 
 
-@pytest.mark.parametrize("algorithm", ["bully", "ring", "chang_roberts"])
+@parametrize("algorithm", ["bully"], nightly=["ring", "chang_roberts"])
 def test_a_hunt_finds_nothing_in_the_catalogue(algorithm: str) -> None:
     assert find_by_random_walks(make(algorithm, (3, 1, 4, 2, 6, 5), 2), 20, 1) == (20, None)
 

@@ -7,11 +7,10 @@ import re
 import subprocess
 from pathlib import Path
 
-import pytest
-
 from bench.verify.explorer.search import find_error
 from bench.verify.options import VerifyOptions, make_system
 from tests.helpers.needs import need
+from tests.helpers.nightly import parametrize
 
 MODELS = Path(__file__).parent / "spin"
 
@@ -41,8 +40,8 @@ def search(algorithm: str, n: int) -> tuple[int, str]:
     return found.states, found.violation
 
 
-@pytest.mark.parametrize("n", [3, 4])
-@pytest.mark.parametrize("algorithm", ["chang_roberts", "dolev_klawe_rodeh"])
+@parametrize("n", [3], nightly=[4])
+@parametrize("algorithm", ["chang_roberts"], nightly=["dolev_klawe_rodeh"])
 def test_spin_finds_the_same_states(algorithm: str, n: int, tmp_path: Path) -> None:
     states, errors = ask_spin(algorithm, tmp_path, n)
     # In Spin all nodes start in one step, and here in n
