@@ -48,7 +48,7 @@ class IoGuard:
         package: the top-level name of the adapter's module, which may be an installed one.
         log: is called with each line of the program's log, and the error that it reports, if any.
         failure: the first error that ends the command, whether the program catches it or not.
-        is_sealed: whether all files are refused, and nothing is raised at the end.
+        is_sealed: whether every change of a file is refused, and nothing is raised at the end.
         is_suspended: whether the suite itself is changing files on the program's behalf.
     """
 

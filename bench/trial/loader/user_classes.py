@@ -180,9 +180,13 @@ def may_hold_adapter(files: list[Path]) -> bool:
     if any(b"AsyncioNode" in read_content(file) for file in files):
         return True
     imports = [it.words for file in files for it in read_imports(file) if not it.level]
-    from_suite = [words for words in imports if words[0] in OURS]
-    # Functions, such as `replace` and `number`, are lower case
-    return all(len(words) > 1 and words[-1].islower() for words in from_suite)
+    return all(is_function_of_model(words) for words in imports if words[0] in OURS)
+
+
+def is_function_of_model(words: list[str]) -> bool:
+    """Return whether an import names a function such as `replace`, and so no base class."""
+    *module, name = words
+    return ".".join(module) in ("election_bench", "algorithms.model") and name.islower()
 
 
 def apply_assignments(kind: type, name: str) -> None:
