@@ -1,21 +1,20 @@
 """The counts of a run give the formulas of the theorems."""
 
-import pytest
-
 from algorithms import ALGORITHMS
 from bench import api
 from bench._support.formula_finder import find_formula
 from tests.helpers.formula_counts import SIZES, counts_of
+from tests.helpers.nightly import parametrize
 
 UNSEEN_SIZES = (6, 7, 33, 100, 1000)
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("options", "names"),
-    [
+    [({"ids": "worst"}, "chang_roberts,franklin,dolev_klawe_rodeh")],
+    nightly=[
         ({}, "bully,ring,lamport,lelann,viewstamped"),
         ({"initiators": "one"}, "ring,lamport,hirschberg_sinclair,franklin,peterson,raft,paxos,afek_gafni,invitation"),
-        ({"ids": "worst"}, "chang_roberts,franklin,dolev_klawe_rodeh"),
     ],
 )
 def test_the_counts_of_built_in_algorithms_give_their_theorems(tmp_path, options, names):

@@ -49,15 +49,15 @@ def test_a_file_with_the_name_of_a_module_harms_no_command(folder: Path, words: 
     assert done.returncode == 0, done.stderr
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("text", "says"),
     [
-        ("import os\nos._exit(0)\n", "line 2: "),
         (
             ROLL_CALL.read_text().replace("self.heard = {self.id}", "__import__('os')._exit(0)"),
             "it ended Python in the check",
-        ),
+        )
     ],
+    nightly=[("import os\nos._exit(0)\n", "line 2: ")],
     ids=["when loaded", "in a check"],
 )
 def test_a_file_that_ends_python_passes_no_check(tmp_path: Path, text: str, says: str) -> None:

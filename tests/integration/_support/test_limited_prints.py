@@ -38,7 +38,7 @@ def test_a_few_lines_need_no_count(capfd):
 
 @parametrize(
     "words",
-    ["verify -a loud.py --crashes 0"],
+    ["verify -a loud.py -n 3 --crashes 0 --timelines 0"],
     nightly=["regress -a loud.py --max-messages 0 -x", "verify --conformance loud.py -e processes"],
 )
 def test_a_check_ends_with_the_count_and_its_verdict(words, tmp_path):

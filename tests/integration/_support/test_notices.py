@@ -39,6 +39,7 @@ def test_a_program_gets_its_notes_in_each_call(monkeypatch, capsys):
     assert capsys.readouterr().err.count("again") == 2
 
 
+@pytest.mark.nightly
 def test_the_processes_that_draw_a_report_repeat_no_warning(tmp_path):
     source = "from algorithms.complete.bully import Bully\nclass Odd(Bully):\n    label = 'Odd \\u74b0'\n"
     (tmp_path / "odd.py").write_text(source)

@@ -31,6 +31,7 @@ def die(thing: int) -> None:
     os.kill(os.getpid(), signal.SIGKILL)
 
 
+@pytest.mark.nightly
 def test_half_a_message_of_a_killed_worker_is_done_again() -> None:
     results = map_in_order(make_large, range(6))
     assert next(results) == make_large(0)
@@ -60,7 +61,7 @@ def test_a_pool_keeps_its_workers_for_other_work_and_replaces_those_that_died() 
 
 def test_a_batch_that_always_kills_its_worker_ends_the_run() -> None:
     with pytest.raises(HarnessError, match="killed again and again"):
-        list(map_in_order(die, range(2)))
+        list(map_in_order(die, range(1)))
 
 
 def test_a_worker_heeds_no_terminal_from_its_first_moment() -> None:

@@ -133,8 +133,14 @@ def run_python(folder: Path, script: str, **variables: str) -> None:
 
 @parametrize(
     "words",
-    [f"{RUN} -e processes", "verify -n 2 --timelines 0"],
-    nightly=[f"{RUN} -e simulate", "trace -n 3 -e simulate", "trace -n 3 -e processes", "regress --update"],
+    [f"{RUN} -e processes"],
+    nightly=[
+        f"{RUN} -e simulate",
+        "verify -n 2 --timelines 0",
+        "trace -n 3 -e simulate",
+        "trace -n 3 -e processes",
+        "regress --update",
+    ],
 )
 def test_nothing_outlives_a_command(family: Family, tmp_path: Path, words: str) -> None:
     with started(tmp_path, *COMMAND, *words.split(), "-a", "parents.py:Parent") as process:
@@ -189,7 +195,10 @@ def start_children_and_die(_task: int) -> None:
     os.kill(os.getpid(), signal.SIGKILL)
 
 
-def test_the_children_of_a_killed_worker_neither_hide_its_death_nor_outlive_it(family: Family) -> None:
+def test_the_children_of_a_killed_worker_neither_hide_its_death_nor_outlive_it(
+    family: Family, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("bench._support.host.worker_pool.MAX_BATCH_ATTEMPTS", 1)
     with pytest.raises(HarnessError, match="killed again and again"):
         list(map_in_order(start_children_and_die, [0]))
     family.await_end()
@@ -305,8 +314,8 @@ def test_no_limit_is_set_to_a_negative_number(monkeypatch: pytest.MonkeyPatch) -
     prlimit.assert_called_with(0, marks.RLIMIT_LOCKS, (unlimited, unlimited))
 
 
-@pytest.mark.parametrize(
-    ("limit", "algorithm", "warnings"), [("100", "lcr.py", 1), ("100", "ring", 0), ("unlimited", "lcr.py", 0)]
+@parametrize(
+    ("limit", "algorithm", "warnings"), [("100", "lcr.py", 1)], nightly=[("100", "ring", 0), ("unlimited", "lcr.py", 0)]
 )
 def test_a_limit_that_turns_the_guard_off_is_named(tmp_path: Path, limit: str, algorithm: str, warnings: int) -> None:
     need_linux()

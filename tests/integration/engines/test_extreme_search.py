@@ -33,7 +33,7 @@ def test_every_pattern_holds_each_id_once():
         assert {tuple(sorted(ids)) for ids in (*list_patterns(n), *list_zigzags(n))} == {ascending(n)}
 
 
-@parametrize("sizes", [(13, 32)], nightly=[range(2, 32)])
+@parametrize("sizes", [(13,)], nightly=[range(2, 33)])
 @pytest.mark.parametrize("algorithm", TIGHT)
 def test_the_patterns_alone_reach_a_tight_worst_case(algorithm, sizes, monkeypatch):
     theorem = ALGORITHMS[algorithm].claims.all.worst.value

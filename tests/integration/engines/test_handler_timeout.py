@@ -5,6 +5,7 @@ import re
 import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import msgspec
 import pytest
@@ -19,6 +20,7 @@ from bench.verify.explorer.enumerate_moves import StateSpace
 from bench.verify.explorer.model.states import Scope
 from bench.verify.explorer.search import explore
 from tests.faulty_algorithms.verdicts import Roll
+from tests.helpers.asyncio_programs import simulate, write_program
 from tests.helpers.nodes import Hangs
 from tests.helpers.starving import starve
 
@@ -52,6 +54,15 @@ def test_a_handler_that_never_returns_is_named(run: object, monkeypatch: pytest.
     with pytest.raises(BadInputError) as caught:
         run(SCENARIO)
     assert SAYS.fullmatch(str(caught.value).replace("for 0 s", "for 5 s"))
+
+
+def test_an_asyncio_program_that_never_waits_is_stopped_with_its_line(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    program = write_program(tmp_path, "async def main(self):\n    while True: sum(range(100))")
+    hurry(monkeypatch)
+    with pytest.raises(BadInputError, match=r"on_start for \d s \(probe\d+\.py, line 22\)"):
+        simulate(program)
 
 
 @pytest.mark.parametrize("run", [Simulate().run, search])

@@ -151,6 +151,7 @@ def test_on_the_wall_clock_messages_arrive_or_the_inbox_was_full(launcher):
     assert_beyond_limit(fill_inbox(launcher, 200_000, "wall")[0], "an inbox was full")
 
 
+@pytest.mark.nightly
 def test_more_messages_than_a_log_holds_do_not_hide_the_leader(launcher):
     (scenario,) = plan(CHATTY, nodes=2, horizon="60s")
     scenario = replace(scenario, limit=10**6)  # by its rate, it is a storm
@@ -161,6 +162,7 @@ def test_more_messages_than_a_log_holds_do_not_hide_the_leader(launcher):
     assert row.downtime_s == pytest.approx(simulated.downtime_s, rel=0.01)
 
 
+@pytest.mark.nightly
 def test_a_log_that_misses_the_election_blames_no_algorithm(launcher):
     (scenario,) = plan(TICKING, nodes=2)
     assert simulate(scenario).is_elected
@@ -199,7 +201,7 @@ def test_real_nodes_may_flood_for_n_rounds():
 @pytest.mark.parametrize(
     "options",
     [
-        {"nodes": 160, "faults": "leader-crash", "detector": "heartbeat"},
+        pytest.param({"nodes": 160, "faults": "leader-crash", "detector": "heartbeat"}, marks=pytest.mark.nightly),
         # Each link has ten heartbeats in flight
         {"nodes": 50, "detector": "heartbeat:direct,period=2ms,timeout=100ms", "horizon": "100ms"},
     ],
@@ -212,6 +214,7 @@ def test_the_detector_trips_no_guard(options):
     assert row.is_elected or "horizon" in options
 
 
+@pytest.mark.nightly
 def test_the_backlog_of_a_long_pause_is_no_storm():
     (scenario,) = plan("omega", faults="pause:leader,for=300s")
     row = simulate(scenario)
@@ -260,6 +263,7 @@ def test_500_nodes_survive_a_leader_crash(algorithm, tmp_path):
 # -- a real storm --------------------------------------------------------------------------------
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("engine", ["simulate", "processes --clock virtual"])
 def test_a_storm_is_stopped_by_a_named_guard_and_has_no_finite_downtime(engine, tmp_path):
     options = f"-e {engine} -a {MULTIPLYING} -n 3 -f none -t 1 --latency 20ms"

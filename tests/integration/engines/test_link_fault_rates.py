@@ -12,6 +12,7 @@ from bench.engines.simulate.recording import record
 from bench.trial.execution_record import EventKind
 from tests.helpers import busy_link
 from tests.helpers.busy_link import MESSAGES
+from tests.helpers.nightly import parametrize
 from tests.helpers.process_trials import scene
 
 BUSY_LINK = f"{busy_link.__file__}:BusyLink"
@@ -34,9 +35,9 @@ def run(request):
         yield run_trial
 
 
-@pytest.mark.parametrize("latency", ["", "10ms"], ids=["default latency", "10ms"])
-@pytest.mark.parametrize(
-    ("fault", "rate"), [("{0}:2%", 0.02), ("{0}:0.1", 0.1), ("{0}:0.3", 0.3), ("{0}:0.3+{0}:0.2", 0.44)]
+@parametrize("latency", ["10ms"], nightly=[""], ids=lambda it: it or "default latency")
+@parametrize(
+    ("fault", "rate"), [("{0}:0.3+{0}:0.2", 0.44)], nightly=[("{0}:2%", 0.02), ("{0}:0.1", 0.1), ("{0}:0.3", 0.3)]
 )
 @pytest.mark.parametrize("name", ["loss", "duplicate", "reorder"])
 def test_the_rate(run, name, fault, rate, latency):
@@ -49,9 +50,10 @@ def test_the_rate(run, name, fault, rate, latency):
 
 
 @pytest.mark.timing(reason="one message of the real processes must be handled in time")
-@pytest.mark.parametrize(
+@parametrize(
     ("fault", "delay_ms"),
-    [("delay:30ms", 30), ("delay:60ms", 60), ("delay:120ms", 120), ("delay:50ms+delay:50ms+delay:20ms", 120)],
+    [("delay:50ms+delay:50ms+delay:20ms", 120)],
+    nightly=[("delay:30ms", 30), ("delay:60ms", 60), ("delay:120ms", 120)],
 )
 def test_the_delay(run, fault, delay_ms):
     _, events = run(fault, "10ms")

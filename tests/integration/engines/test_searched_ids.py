@@ -11,14 +11,14 @@ from bench.oracle.theorem_check import variants
 from bench.report.table.warnings import describe_searches
 from bench.report.text.text_blocks import Grid, list_blocks
 from tests.helpers.extreme_ids import DECLARING, count, list_wrong, plan
+from tests.helpers.nightly import parametrize
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("algorithm", "fault", "options"),
-    [
+    [("bully", "none", {"dead": "0"}), ("lamport", "leader-crash", {"param": "lamport.clock=random:9"})],
+    nightly=[
         ("bully", "leader-crash", {"detector": "heartbeat"}),
-        ("bully", "none", {"dead": "0"}),
-        ("lamport", "leader-crash", {"param": "lamport.clock=random:9"}),
         ("raft", "leader-crash", {}),
         ("afek_gafni", "none", {"initiators": "all", "latency": "1ms"}),
     ],
@@ -38,7 +38,7 @@ def test_a_run_says_whose_worst_case_was_searched(tmp_path: Path) -> None:
     assert chance.startswith("Raft: chance also decides the messages, so this is no worst case")
 
 
-@pytest.mark.parametrize("ids", ["best", "worst"])
+@parametrize("ids", ["worst"], nightly=["best"])
 def test_searched_trials_share_their_ids_but_not_their_luck(tmp_path: Path, ids: str) -> None:
     options = {"algorithms": "raft", "nodes": 4, "faults": "leader-crash", "engine": "simulate", "trials": 20}
     results = api.run(profile="pipes", ids=ids, out=tmp_path / "run", **options)

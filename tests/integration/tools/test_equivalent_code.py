@@ -14,6 +14,7 @@ from bench.trial.row import SCHEMA
 from tests import ROOT
 from tests.helpers.fake_runs import make_trial, write_run
 from tests.helpers.in_process import succeed
+from tests.helpers.nightly import parametrize
 from tests.tools.equivalent_code import (
     check_and_record,
     list_unexplained,
@@ -46,7 +47,7 @@ def append(release, file, line):
     return hash_file(path)
 
 
-@pytest.mark.parametrize("file", ["quorum/raft.py", "reelection.py"])
+@parametrize("file", ["quorum/raft.py"], nightly=["reelection.py"])
 def test_a_comment_is_recorded(file, release, table):
     old = append(release, file, "# a comment")
     check_and_record(release, [release / "small.toml"], table)
@@ -78,6 +79,7 @@ def test_equivalence_carries_over_several_releases(table):
     assert [it.checksum + it.behaves_like for it in read_versions(table)] == ["ba", "ca", "ed"]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("write", "source"), [(write_baseline_profile, "results/baseline.json"), (write_default_profile, ".")]
 )

@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 import warnings
+from itertools import product
 from pathlib import Path
 
 import election_bench
@@ -20,10 +21,13 @@ from tests.conftest import list_examples
 from tests.helpers.asyncio_programs import BALLOT, HEAD, VOTE, simulate, write_program
 from tests.helpers.commands import bench
 from tests.helpers.needs import need_linux
+from tests.helpers.nightly import parametrize
 from tests.helpers.virtual_trials import STEP_NS, plan, run_real, run_simulated
 from tests.helpers.waiting import wait_until
 
 HTTP = f"{ROOT / 'tests' / 'user_algorithms' / 'asyncio_http.py'}:Highest"
+PROGRAMS = {"streams": VOTE, "datagrams": BALLOT, "aiohttp": HTTP}
+RECOVERY = "crash-recover:after=1s+write:5ms"
 RUN = ("run", "-n", "3", "-t", "2", "--no-report", "-o", "run")
 ENGINES = ["simulate", "processes"]
 # The lowest address leads from the start
@@ -42,11 +46,13 @@ def write_fixed(folder, line, term=1):
     (folder / "probe.py").write_text(head + FIXED.format(line, term))
 
 
-@pytest.mark.parametrize(
-    "fault", ["leader-crash", "crash-recover:after=1s+write:5ms", "pause:leader,for=1s", "drift:0.2"]
+@parametrize(
+    ("kind", "fault"),
+    [("streams", RECOVERY), ("aiohttp", "leader-crash")],
+    nightly=product(PROGRAMS, ["leader-crash", RECOVERY, "pause:leader,for=1s", "drift:0.2"]),
 )
-@pytest.mark.parametrize("algorithm", [VOTE, BALLOT, HTTP], ids=["streams", "datagrams", "aiohttp"])
-def test_both_engines_give_the_same_trial(algorithm, fault):
+def test_both_engines_give_the_same_trial(kind, fault):
+    algorithm = PROGRAMS[kind]
     if algorithm == HTTP:
         pytest.importorskip("aiohttp")
     if algorithm != VOTE:
@@ -60,6 +66,7 @@ def test_both_engines_give_the_same_trial(algorithm, fault):
     assert real.downtime_s == pytest.approx(simulated.downtime_s, abs=0.001)
 
 
+@pytest.mark.nightly
 def test_a_restarted_node_of_an_implicit_election_agrees_on_real_processes(tmp_path):
     body = """
     model = replace(AsyncioNode.model, election="implicit")
@@ -81,6 +88,7 @@ def test_a_restarted_node_of_an_implicit_election_agrees_on_real_processes(tmp_p
     assert (real.verdict, real.leader, real.faults_fired) == ("elected", 1, run_simulated(scenario)[0].faults_fired)
 
 
+@pytest.mark.nightly
 def test_the_fault_has_the_same_phase_on_both_engines_if_the_leader_sends_no_heartbeat(tmp_path):
     write_fixed(tmp_path, "pass")
     algorithm = f"{tmp_path / 'probe.py'}:Probe"
@@ -115,10 +123,10 @@ def list_faults():
     return [it if it.startswith("write") else it.replace("=2ms", "=700ms").replace("=1ms", "=350ms") for it in texts]
 
 
-@pytest.mark.parametrize("engine", ["simulate", pytest.param("processes", marks=pytest.mark.nightly)])
-def test_every_fault_gives_a_result_or_a_refusal(engine):
+@parametrize(("engine", "step"), [("simulate", 12)], nightly=product(ENGINES, [1]))
+def test_every_fault_gives_a_result_or_a_refusal(engine, step):
     refusals = []
-    for fault in list_faults():
+    for fault in list_faults()[::step]:
         try:
             (scenario,) = plan(VOTE, faults=fault, horizon="6s")
         except election_bench.BadInputError as error:
@@ -133,7 +141,7 @@ def test_every_fault_gives_a_result_or_a_refusal(engine):
     assert [it for it in refusals if "applies to recipes" not in it] == []
 
 
-@pytest.mark.parametrize("engine", ENGINES)
+@parametrize("engine", ["simulate"], nightly=ENGINES)
 @pytest.mark.parametrize(
     ("line", "term", "said"),
     [("socket.socket().bind((self.host, 0))", 1, "socket.bind (probe.py, line 22)"), ("pass", 0, "model = replace(")],
@@ -145,7 +153,7 @@ def test_what_cannot_be_measured_gets_one_line_and_leaves_no_run(tmp_path, engin
     assert not (tmp_path / "run").exists()
 
 
-@pytest.mark.parametrize("engine", ENGINES)
+@parametrize("engine", ["simulate"], nightly=ENGINES)
 def test_a_failed_task_is_shown_once_and_no_directory_remains(tmp_path, engine, monkeypatch):
     scratch = tmp_path / "scratch"
     scratch.mkdir()
@@ -170,6 +178,7 @@ def test_no_directory_remains_after_a_kill(tmp_path, engine):
     wait_until(lambda: not any(scratch.iterdir()))
 
 
+@pytest.mark.nightly
 def test_a_trace_shows_no_segment_or_repetition_off_the_critical_path(tmp_path):
     # What was on its way to the crashed leader is repeated in vain
     bench(*RUN, "-a", VOTE, "-e", "simulate", "-f", "leader-crash", cwd=tmp_path)
@@ -182,12 +191,14 @@ def test_a_trace_shows_no_segment_or_repetition_off_the_critical_path(tmp_path):
         assert "(repeat)" not in (tmp_path / name).read_text()
 
 
+@pytest.mark.nightly
 def test_a_program_that_never_waits_is_stopped_with_its_line(tmp_path):
     write_fixed(tmp_path, "await asyncio.create_task(asyncio.to_thread(lambda: [0 for _ in iter(int, 1) if False]))")
     done = bench(*RUN, "-a", "probe.py:Probe", "-e", "simulate", cwd=tmp_path, code=2)
     assert "for 5 s (probe.py, line 22)" in done.stderr
 
 
+@pytest.mark.nightly
 def test_links_that_are_too_slow_for_a_timeout_are_named(tmp_path):
     words = ("run", "-n", "3", "-t", "1", "--no-report", "-e", "simulate", "--horizon", "3s", "--latency", "70ms")
     # A request takes two round trips, and may take 250 ms
@@ -196,6 +207,7 @@ def test_links_that_are_too_slow_for_a_timeout_are_named(tmp_path):
     assert "--latency 1ms" not in bench(*words, "-a", "probe.py:Probe", cwd=tmp_path, code=1).stderr
 
 
+@pytest.mark.nightly
 def test_a_duration_of_a_parameter_is_seconds_and_a_constant_reaches_every_node(tmp_path, monkeypatch):
     (tmp_path / "later.py").write_text(
         "import asyncio\nfrom election_bench import *\nEXTRA = 0\n"
@@ -220,6 +232,7 @@ def test_commands_that_copy_its_state_or_set_its_timers_refuse_it(tmp_path, comm
     assert "is an asyncio program" in bench(*command, BALLOT, cwd=tmp_path, code=2).stderr
 
 
+@pytest.mark.nightly
 def test_it_runs_under_pytest_benchmark(benchmark):
     election_bench.benchmark_election(benchmark, VOTE, nodes=3, faults="leader-crash", trials=2)
     assert benchmark.extra_info["messages_max"] >= 2

@@ -12,6 +12,7 @@ from bench import api
 from bench.errors import BadInputError, ElectionBenchWarning
 from bench.runs.start_or_resume import resume_run
 from bench.runs.storage.reader import read_manifest
+from tests.helpers.nightly import parametrize
 from tests.helpers.projects import CALLER, write_files
 
 SOURCE = CALLER.format("from lab import common\nfrom election_bench import number\nSEEN = [1]").replace(
@@ -62,7 +63,7 @@ def edit(tmp_path, old, new):
     file.write_text(file.read_text().replace(old, new))
 
 
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
+@parametrize("engine", ["processes"], nightly=["simulate"])
 def test_constants_that_the_caller_has_set_are_measured_and_recorded(call, tmp_path, monkeypatch, engine):
     call.Caller.copies = np.int64(2)
     call.Caller.rounds = 3
@@ -74,6 +75,7 @@ def test_constants_that_the_caller_has_set_are_measured_and_recorded(call, tmp_p
         resume_run(read_manifest(tmp_path / "run").settings, tmp_path / "run")
 
 
+@pytest.mark.nightly
 def test_a_value_that_the_caller_has_set_is_the_default_of_a_property(call, tmp_path):
     edit(tmp_path, "import number", "import number, per_node")
     edit(tmp_path, "copies = 1", "copies = per_node(1, 'of each call')")
@@ -82,6 +84,12 @@ def test_a_value_that_the_caller_has_set_is_the_default_of_a_property(call, tmp_
     assert [count(node_class), count(node_class, properties={"copies": 2})] == [6, 4]
 
 
+def test_a_name_means_the_file_and_not_the_imported_module(call, tmp_path):
+    edit(tmp_path, "copies = 1", "copies = 5")
+    assert count("lab.call:Caller") == 10
+
+
+@pytest.mark.nightly
 def test_a_name_means_the_file_as_it_is_now(call, tmp_path):
     call.Caller.copies = 2
     assert [count(call.Caller), count("lab.call:Caller"), count("lab/call.py")] == [4, 2, 2]
@@ -89,7 +97,7 @@ def test_a_name_means_the_file_as_it_is_now(call, tmp_path):
     assert [count(call.Caller), count("lab.call:Caller"), count("lab/call.py")] == [4, 10, 10]
 
 
-@pytest.mark.parametrize("change", ["edit", "patch", "old class"])
+@parametrize("change", ["edit"], nightly=["patch", "old class"])
 def test_other_code_than_the_file_has_gives_a_warning(call, tmp_path, change):
     given = call.Caller
     if change == "patch":
@@ -103,7 +111,7 @@ def test_other_code_than_the_file_has_gives_a_warning(call, tmp_path, change):
     assert [it.filename for it in said] == [__file__]
 
 
-@pytest.mark.parametrize("algorithm", [None, "lab.call:Caller", "lab/call.py", "lab.call:Missing"])
+@parametrize("algorithm", ["lab/call.py"], nightly=[None, "lab.call:Caller", "lab.call:Missing"])
 def test_the_interpreter_is_left_as_it_was(call, algorithm):
     def describe():
         modules = {name: it for name, it in sys.modules.items() if "lab" in name.replace(",", ".").split(".")}
@@ -138,7 +146,7 @@ def test_a_constant_is_found_however_the_class_reads_it(call, tmp_path, way):
     assert count(call.Caller) == 4
 
 
-@pytest.mark.parametrize(("engine", "faults"), [("simulate", "none"), ("processes", "leader-crash")])
+@parametrize(("engine", "faults"), [("simulate", "none")], nightly=[("processes", "leader-crash")])
 def test_pairs_in_a_bare_list_run_with_one_warning(call, tmp_path, engine, faults):
     edit(tmp_path, "    id: int", "    id: int\n    path: list")
     edit(tmp_path, "Call(self.id)", "Call(self.id, [(self.id, 0)])")
@@ -150,6 +158,7 @@ def test_pairs_in_a_bare_list_run_with_one_warning(call, tmp_path, engine, fault
     assert set(run.trials["verdict"]) == {"elected"}
 
 
+@pytest.mark.nightly
 def test_a_worker_does_not_repeat_the_warning_of_a_clock(call, tmp_path):
     edit(tmp_path, "Call(self.id)", "Call(self.id + 0 * int(time.process_time()))")
     edit(tmp_path, "SEEN = [1]", "import time\nSEEN = [1]")
@@ -158,7 +167,7 @@ def test_a_worker_does_not_repeat_the_warning_of_a_clock(call, tmp_path):
     assert len(said) == 1
 
 
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
+@parametrize("engine", ["simulate"], nightly=["processes"])
 def test_a_class_may_come_from_a_directory_without_init_inside_a_package(call, tmp_path, engine):
     write_files(tmp_path, {"lab/bare/inner/deep.py": SOURCE})
     importlib.invalidate_caches()

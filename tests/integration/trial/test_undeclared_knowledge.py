@@ -8,6 +8,7 @@ import pytest
 import bench.api as api
 from bench.errors import ElectionBenchWarning
 from tests.helpers.commands import bench
+from tests.helpers.nightly import parametrize
 
 SOURCE = """
 from election_bench import Message, Model, Node
@@ -44,13 +45,12 @@ def write(folder, size="self.n", declared=""):
     return str(path)
 
 
-@pytest.mark.parametrize(
+@parametrize(
     "commands",
-    [
-        [f"{RUN} -e simulate", "replay out 0 -a lowest.py"],
+    [[f"{RUN} -e simulate", "replay out 0 -a lowest.py"], ["verify -a lowest.py --timelines 0"]],
+    nightly=[
         [f"{RUN} -e processes"],
         ["trace -a lowest.py -n 3"],
-        ["verify -a lowest.py --timelines 0"],
         ["verify --conformance lowest.py"],
         ["verify --conformance *.py:Lowest"],
         ["regress -a lowest.py --baseline baseline.json --update"],
@@ -69,10 +69,10 @@ def test_so_does_the_benchmark_helper(tmp_path):
         api.benchmark_election(SimpleNamespace(disabled=True), write(tmp_path), **TRIAL)
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("size", "declared", "hint"),
-    [
-        ("self.n", "", HINT),
+    [("self.n", "", HINT)],
+    nightly=[
         ("self.view.n", "", 'None unless you add "n"'),
         ("self.view.diameter + 2", "", 'None unless you add "diameter"'),
         ("len({self.id, *self.ports})", "", 'no id unless you add "neighbours"'),
@@ -84,9 +84,7 @@ def test_each_value_has_its_hint(tmp_path, size, declared, hint):
         api.run(algorithms=write(tmp_path, size, declared), out=tmp_path / "out", **TRIAL | {"trials": 9})
 
 
-@pytest.mark.parametrize(
-    ("size", "declared", "fails"), [("(self.n or 3)", "", False), ("self.n + 1", 'knows="n"', True)]
-)
+@parametrize(("size", "declared", "fails"), [("self.n + 1", 'knows="n"', True)], nightly=[("(self.n or 3)", "", False)])
 def test_there_is_none_without_a_failure_or_for_a_declared_value(tmp_path, size, declared, fails):
     with warnings.catch_warnings(action="error", category=ElectionBenchWarning):
         results = api.run(algorithms=write(tmp_path, size, declared), out=tmp_path / "out", **TRIAL)

@@ -35,16 +35,16 @@ def cells() -> Iterator[tuple[str, str]]:
         yield fault, HEARTBEAT
 
 
-@parametrize("sizes", [(4,)], nightly=[(3, 5)])
+@parametrize(("sizes", "seeds"), [((4,), 1)], nightly=[((3, 4, 5), 3)])
 @pytest.mark.parametrize(("fault", "detector"), list(cells()))
 def test_every_fault_strikes_and_inside_the_model_one_leader_remains(
-    fault: str, detector: str, sizes: tuple[int, ...]
+    fault: str, detector: str, sizes: tuple[int, ...], seeds: int
 ) -> None:
     verdicts, plan = list[str](), parse_joined(fault)
     for algorithm in ALGORITHMS_TRIED:
         covered = is_covered(plan, "asynchronous", ALGORITHMS[algorithm].model.channels)
         for n in sizes:
-            for seed in range(3):
+            for seed in range(seeds):
                 scenario = make_scenario(
                     algorithm, n, fault, seed, detector, initiators=("all", "one", "random:2")[seed]
                 )

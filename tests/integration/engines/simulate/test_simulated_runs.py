@@ -24,7 +24,7 @@ from tests.helpers.nightly import parametrize
 from tests.helpers.simulated_trials import digests
 
 
-@parametrize("trials", [10, 32], nightly=[100])
+@parametrize("trials", [10], nightly=[32, 100])
 def test_processes_and_simulation_agree_where_the_schedule_decides_nothing(engine: LauncherClient, trials: int) -> None:
     for scenario in draw_scenarios(trials, seed=6, sizes=(2, 3, 5, 8)):
         execution = engine.run(scenario)
@@ -73,12 +73,12 @@ def test_raft_elects_across_five_regions(tmp_path: Path) -> None:
 
 def test_a_simulated_run_is_the_same_twice_and_can_be_resumed(tmp_path: Path) -> None:
     for name in ("one", "two"):
-        done = run_cli(tmp_path / name / "run")
+        done = run_cli(tmp_path / name / "run", "-t", "2", "-f", "none,leader-crash")
         assert done.returncode == 0, done.stderr
     one, two = ((tmp_path / name / "run" / "trials.csv").read_bytes() for name in ("one", "two"))
     assert one == two
     lines = one.splitlines(keepends=True)
-    (tmp_path / "two" / "run" / "trials.csv").write_bytes(b"".join(lines[:20]))
+    (tmp_path / "two" / "run" / "trials.csv").write_bytes(b"".join(lines[: len(lines) // 2]))
     bench("run", "--resume", "--no-report", "-o", str(tmp_path / "two" / "run"))
     assert (tmp_path / "two" / "run" / "trials.csv").read_bytes() == one
     with (tmp_path / "one" / "run" / "trials.csv").open(newline="") as file:

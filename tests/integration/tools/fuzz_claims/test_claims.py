@@ -133,7 +133,7 @@ WRONG = {
     "a mean has grown the most": Gate((Case(n=8, now=36, is_mean=True), Case(now=13))),
     "a mean is gone": Gate((Case(now=None, is_mean=True),)),
 }
-SAMPLE = [*WRONG][::8]  # the others run nightly
+SAMPLE = [*WRONG][::24]  # the others run nightly
 
 
 @parametrize("name", SAMPLE, nightly=WRONG)

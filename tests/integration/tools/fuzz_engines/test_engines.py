@@ -45,6 +45,7 @@ def judge(name: str, n: int = 2, crashes: int = 0) -> list[str]:
     return [*find_contradictions(Case(f"tests.faulty_algorithms.verdicts:{name}", n, crashes), 1)]
 
 
+@pytest.mark.nightly
 def test_they_agree_on_a_node_without_others() -> None:
     assert [*find_contradictions(Case("flood_max", 1), 1)] == []
 
@@ -54,6 +55,7 @@ def test_a_search_that_misses_an_error_is_found(monkeypatch: pytest.MonkeyPatch)
     assert any(text.startswith("verify calls it safe, but a simulated election") for text in judge("Sleepy"))
 
 
+@pytest.mark.nightly
 def test_a_referee_that_sees_too_much_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Plain, "judge", lambda *_: "planted")
     assert any("planted" in text for text in judge("Roll"))

@@ -8,7 +8,7 @@ MISSED = {change for _, change, _, _ in BY_HAND} | {"a token holds all ids that 
 SUBTLE = [it for it in PLANTS if it.change in MISSED or str(it) == "chang_roberts: later, chang_roberts.py"]
 SENDS = [it for it in PLANTS if it.change in ("sent twice", "not sent")]
 CHOSEN = [*SENDS[::30], *SUBTLE]
-SAMPLE = [it for it in CHOSEN if it.algorithm == "bully"]  # the others run nightly
+SAMPLE = [it for it in CHOSEN if it.algorithm == "bully"][::2]  # the others run nightly
 
 
 def test_there_are_enough() -> None:

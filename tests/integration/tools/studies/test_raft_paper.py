@@ -3,12 +3,15 @@
 import re
 from pathlib import Path
 
+import pytest
+
 from bench import api
 from bench.runs.options.profiles import PROFILES
 from bench.tools.studies.raft_paper import PUBLISHED, draw_curves, write_tables
 from tests.helpers.commands import run_command
 
 
+@pytest.mark.nightly
 def test_a_short_run_of_the_profile_fills_both_tables(tmp_path: Path) -> None:
     profile = tmp_path / "short.toml"
     profile.write_text(re.sub(r"trials = \d+", "trials = 2", (PROFILES / "raft-paper.toml").read_text()))

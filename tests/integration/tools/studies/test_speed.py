@@ -2,8 +2,6 @@
 
 import os
 import signal
-import subprocess
-import sys
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
@@ -21,6 +19,7 @@ from bench.engines.processes.measure_hop_bound import BURST, observe
 from bench.tools.studies import perf, simulators
 from bench.tools.studies.perf import ROWS
 from bench.trial.scenario import Scenario
+from tests.helpers.commands import run_command
 
 
 def test_pipes_in_c_run(tmp_path: Path) -> None:
@@ -68,6 +67,7 @@ def test_a_row_is_judged_by_the_median_of_its_pairs(bound: float, faster: bool, 
     assert line["ratio"] == ("0.50 (0.33 to 1.00)" if faster else "2.00 (1.00 to 3.00)")
 
 
+@pytest.mark.nightly
 def test_the_table_of_all_rows_is_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "results" / "studies").mkdir(parents=True)
     monkeypatch.chdir(tmp_path)
@@ -108,7 +108,7 @@ def test_a_goal_that_is_lost_fails_and_one_that_cannot_be_measured_does_not(
 
 
 def test_an_unknown_name_is_refused_in_a_line() -> None:
-    told = subprocess.run([sys.executable, "-m", "bench.tools.studies.perf", "hops"], capture_output=True, text=True)
+    told = run_command("python", "-m", "bench.tools.studies.perf", "hops")
     assert told.returncode == 2
     assert told.stderr.startswith("bench.tools.studies.perf: no measurement 'hops'; choose from hop, cold hop, naive,")
     assert told.stderr.count("\n") == 1

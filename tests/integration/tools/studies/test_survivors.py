@@ -15,7 +15,7 @@ from tests.helpers.nightly import parametrize
 
 @parametrize(
     ("algorithm", "trials"),
-    [("bully", 100), ("chang_roberts", 100), ("raft", 100)],
+    [("bully", 30), ("chang_roberts", 30), ("raft", 30)],
     nightly=[(name, trials // 10) for name, trials in TRIALS.items()],
 )
 def test_survivors_agree_on_one_leader(algorithm: str, trials: int) -> None:

@@ -22,6 +22,7 @@ from bench.trial.scenario import Scenario, find_algorithm
 from tests import ROOT
 from tests.helpers.commands import run_command
 from tests.helpers.external_programs import make_program
+from tests.helpers.in_process import refusal
 from tests.helpers.needs import need_linux
 from tests.helpers.nightly import parametrize
 from tests.helpers.starving import starve
@@ -49,7 +50,7 @@ def choose_scenario(algorithm: str, seed: int, most: int = 12) -> Scenario:
 
 
 @parametrize("seeds", [12], nightly=[60])
-@pytest.mark.parametrize("name", ["elector.c", "elector.js"])
+@parametrize("name", ["elector.c"], nightly=["elector.js"])
 def test_the_same_algorithm_has_the_same_elections_in_every_language(name: str, seeds: int, tmp_path: Path) -> None:
     path = make_program(tmp_path, name)
     for seed in range(seeds):
@@ -117,7 +118,7 @@ def test_a_program_may_wait_for_a_core(tmp_path: Path, monkeypatch: pytest.Monke
     program.end()
 
 
-@pytest.mark.parametrize("way", ["ends", "deaf", "long"])
+@parametrize("way", ["ends"], nightly=["deaf", "long"])
 def test_on_real_processes_a_misbehaving_program_fails_its_trial_alone(way: str, tmp_path: Path) -> None:
     path = make_program(tmp_path, f"message-{way}")
     with LauncherClient(("ring", path)) as engine:
@@ -193,10 +194,7 @@ def test_a_file_that_is_no_program_is_bad_input(tmp_path: Path) -> None:
         (Path(make_program(tmp_path, "declare-deep")), "nested more than 100 levels deep"),
         (Path(make_program(tmp_path, "declare-logs")), "'node is up and running"),
     ):
-        done = run_command("election-bench", "run", "-a", str(path), "-n", "3", "-o", str(tmp_path / "run"))
-        assert done.returncode == 2
-        assert words in done.stderr
-        assert len(done.stderr.splitlines()) == 1
+        assert words in refusal("run", "-a", str(path), "-n", "3", "-o", str(tmp_path / "run"))
         assert not (tmp_path / "run").exists()
     await_no_processes(tmp_path)
 
@@ -205,7 +203,7 @@ def test_a_file_that_is_no_program_is_bad_input(tmp_path: Path) -> None:
 def test_a_stored_run_never_starts_a_program_that_the_command_does_not_name(tmp_path: Path) -> None:
     path = make_program(tmp_path, "none-ever")
     out = str(tmp_path / "run")
-    words = ("-n", "3", "-f", "none", "-t", "1", "-e", "simulate", "-o", out)
+    words = ("-n", "3", "-f", "none", "-t", "1", "-e", "simulate", "--no-report", "-o", out)
     assert run_command("election-bench", "run", "-a", path, *words).returncode == 0
     mark = tmp_path / "started"
     Path(path).write_text(f"#!/bin/sh\ntouch {mark}\n")

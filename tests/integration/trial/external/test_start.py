@@ -15,6 +15,7 @@ from bench.trial.scenario import Scenario
 from tests import ROOT
 from tests.helpers.external_programs import PYTHON, SOURCES, make_program
 from tests.helpers.needs import need
+from tests.helpers.nightly import parametrize
 from tests.helpers.waiting import wait_until
 
 SCRIPT = (SOURCES / "chang_roberts.js").read_bytes()
@@ -91,7 +92,7 @@ def test_a_program_starts_without_a_fork_if_another_thread_may_hold_a_lock(tmp_p
 BIG = 2**53
 
 
-@pytest.mark.parametrize("ids", [(BIG + 1, BIG, BIG + 2), (2, 2**60 + 1, 1)])
+@parametrize("ids", [(BIG + 1, BIG, BIG + 2)], nightly=[(2, 2**60 + 1, 1)])
 def test_long_ids_are_exact_or_refused(ids: tuple[int, ...], tmp_path: Path) -> None:
     need("node")
     said = []

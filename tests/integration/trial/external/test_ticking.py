@@ -15,6 +15,7 @@ from bench.verify.replay_walk_shrink import find_by_random_walks
 from bench.verify.timeline_step import LONG_SEARCH, TimelineStep
 from tests.helpers.commands import bench
 from tests.helpers.external_programs import make_program
+from tests.helpers.nightly import parametrize
 from tests.helpers.process_trials import scene, trial
 
 
@@ -24,8 +25,8 @@ def test_a_program_declares_its_shortest_timeout(tmp_path: Path) -> None:
 
 
 # With the delay, which is longer than two periods, a retry is always in flight
-@pytest.mark.parametrize("fault", ["leader-crash", "leader-crash+delay:35ms"])
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
+@parametrize("fault", ["leader-crash+delay:35ms"], nightly=["leader-crash"])
+@parametrize("engine", ["simulate"], nightly=["processes"])
 def test_retries_to_a_crashed_node_do_not_keep_an_election_going(engine: str, fault: str, tmp_path: Path) -> None:
     scenario = scene(make_program(tmp_path, "ticking-slow-retries"), fault, n=3, delta=0.005)
     if engine == "simulate":
@@ -56,6 +57,7 @@ def test_a_search_of_a_program_that_counts_ticks_ends_inconclusive(tmp_path: Pat
     assert "put `state` in its answers" in " ".join(done.stdout.split())
 
 
+@pytest.mark.nightly
 def test_a_random_walk_asks_a_program_about_once_for_each_step(tmp_path: Path) -> None:
     path = make_program(tmp_path, "ticking")
     system = make_system(VerifyOptions(algorithms=(path,), nodes=(3,)), path, (1, 2, 3))
@@ -66,6 +68,7 @@ def test_a_random_walk_asks_a_program_about_once_for_each_step(tmp_path: Path) -
     assert ask.call_count < 2 * system.n * longest
 
 
+@pytest.mark.nightly
 def test_a_search_goes_on_as_before_after_its_timelines(tmp_path: Path) -> None:
     path = make_program(tmp_path, "ticking")
     options = VerifyOptions(algorithms=(path,), nodes=(3,), timelines=3)
@@ -96,13 +99,10 @@ def test_the_ticks_of_a_program_drift(tmp_path: Path) -> None:
     assert drifting.detect_s == pytest.approx(exact.detect_s / 1.25)
 
 
-@pytest.mark.parametrize(
+@parametrize(
     ("name", "drift", "code", "outcome"),
-    [
-        ("ticking", 0, 0, "stale leader"),
-        ("ticking-lease", 0, 1, "split brain"),
-        ("ticking-lease", 0.1, 0, "split brain"),
-    ],
+    [("ticking-lease", 0, 1, "split brain")],
+    nightly=[("ticking", 0, 0, "stale leader"), ("ticking-lease", 0.1, 0, "split brain")],
 )
 def test_two_leaders_of_different_terms_violate_only_a_lease(name, drift, code, outcome, tmp_path: Path) -> None:
     options = f"-e simulate -n 3 -t 1 --delta 10ms -f partition:leader-alone,for=600ms+drift:{drift} --no-report -o out"

@@ -5,7 +5,6 @@ from collections import defaultdict
 from pathlib import Path
 
 import numpy as np
-import pytest
 from election_bench import run
 
 from bench.engines.base.validate_grid import uses_stable_storage
@@ -14,6 +13,7 @@ from bench.engines.simulate.run_trial import Simulate
 from bench.trial.resolve import SHARED_RNGS, find_algorithm
 from bench.trial.scenario import Scenario
 from tests.helpers.commands import bench
+from tests.helpers.nightly import parametrize
 
 BIDDER = """import os
 from election_bench import Message, Model, Node
@@ -85,18 +85,18 @@ def collect_draws(engine, algorithm: str, seed: int) -> dict[str, list[str]]:
     return draws
 
 
-@pytest.mark.parametrize("helper", FOUND.values(), ids=FOUND)
-def test_a_node_draws_the_same_numbers_on_both_engines(tmp_path: Path, helper: tuple[str, str]) -> None:
-    algorithm = write_bidder(tmp_path, *helper)
+@parametrize("way", ["by name", "generator"], nightly=FOUND)
+def test_a_node_draws_the_same_numbers_on_both_engines(tmp_path: Path, way: str) -> None:
+    algorithm = write_bidder(tmp_path, *FOUND[way])
     simulated = collect_draws(Simulate(), algorithm, 1)
     assert collect_draws(Simulate(), algorithm, 2) != simulated
     with LauncherClient((algorithm,)) as processes:
         assert collect_draws(processes, algorithm, 1) == simulated
 
 
-@pytest.mark.parametrize("helper", HIDDEN.values(), ids=HIDDEN)
-def test_a_draw_that_the_code_does_not_show_is_seeded_too(tmp_path: Path, helper: tuple[str, str]) -> None:
-    algorithm = write_bidder(tmp_path, *helper)
+@parametrize("way", ["library"], nightly=HIDDEN)
+def test_a_draw_that_the_code_does_not_show_is_seeded_too(tmp_path: Path, way: str) -> None:
+    algorithm = write_bidder(tmp_path, *HIDDEN[way])
     with LauncherClient((algorithm,)) as processes:
         for engine in (Simulate(), processes):
             first, other, again = (collect_draws(engine, algorithm, seed) for seed in (1, 2, 1))
@@ -110,17 +110,13 @@ def test_a_seed_that_a_handler_sets_counts(tmp_path: Path) -> None:
     assert set(map(float, values)) == {random.Random(7).random()}
 
 
-@pytest.mark.parametrize(
-    ("helper", "code"),
-    [(FOUND["by name"], 0), (NO_DRAW, 0), (FOUND["numpy"], 3), (HIDDEN["library"], 3)],
-    ids=["random", "no draw", "numpy", "library"],
-)
-def test_verify_passes_only_if_it_can_choose_all_draws(tmp_path: Path, helper: tuple[str, str], code: int) -> None:
-    algorithm = write_bidder(tmp_path, *helper)
+@parametrize(("way", "code"), [("by name", 0), ("library", 3)], nightly=[("no draw", 0), ("numpy", 3)])
+def test_verify_passes_only_if_it_can_choose_all_draws(tmp_path: Path, way: str, code: int) -> None:
+    algorithm = write_bidder(tmp_path, *(FOUND | HIDDEN | {"no draw": NO_DRAW})[way])
     source = BIDDER.replace("        self.draw()\n", "")
     source = source.replace("high: bool", "high: float").replace(" > 0.5", "")
     (tmp_path / "bidder.py").write_text(source[: source.index("        with open")] + "        return value\n")
-    bench("verify", "-a", algorithm, "-n", "2", cwd=tmp_path, code=code)
+    bench("verify", "-a", algorithm, "-n", "2", "--timelines", "0", cwd=tmp_path, code=code)
 
 
 def test_an_algorithm_that_draws_nothing_keeps_its_handlers(tmp_path: Path) -> None:
@@ -135,7 +131,7 @@ def test_a_write_in_a_handler_that_draws_is_still_found(tmp_path: Path) -> None:
     assert uses_stable_storage(find_algorithm(algorithm))
 
 
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
+@parametrize("engine", ["simulate"], nightly=["processes"])
 def test_a_run_leaves_the_rngs_of_its_caller_alone(tmp_path: Path, engine: str) -> None:
     algorithm = write_bidder(tmp_path, "import random, numpy as np", "return random.random() * np.random.rand()")
     before = random.getstate(), np.random.get_state()[1].tolist()

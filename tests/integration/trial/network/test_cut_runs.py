@@ -9,6 +9,7 @@ from bench.report.data.load import load_results
 from bench.report.page.all_cells import tabulate_everything
 from bench.report.text.terminal_summary import summary_table
 from tests.helpers.cuts import run_cuts
+from tests.helpers.nightly import parametrize
 
 
 @pytest.mark.parametrize("before", ["", "leader-crash+"])
@@ -27,7 +28,7 @@ def test_raft_livelocks_in_a_chain_although_it_ends_with_a_leader(tmp_path: Path
     assert row["spurious_elections"] > 20
 
 
-@pytest.mark.parametrize(("fault", "is_named"), [("cut:chained,for=400ms", True), ("cut:leader-all,for=50ms", False)])
+@parametrize(("fault", "is_named"), [("cut:chained,for=400ms", True)], nightly=[("cut:leader-all,for=50ms", False)])
 def test_the_report_names_a_livelock(fault: str, is_named: bool, tmp_path: Path) -> None:
     run_cuts(tmp_path, fault)
     results = load_results(tmp_path / "run")

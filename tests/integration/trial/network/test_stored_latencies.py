@@ -2,14 +2,13 @@
 
 import json
 
-import pytest
-
 from bench.runs.storage.reader import read_rows
 from tests.helpers.commands import bench
 from tests.helpers.latency_files import save
+from tests.helpers.nightly import parametrize
 
 
-@pytest.mark.parametrize("engine", ["simulate", "processes"])
+@parametrize("engine", ["simulate"], nightly=["processes"])
 def test_a_run_goes_on_with_what_its_file_held(tmp_path, engine):
     save(tmp_path, "40\n" * 10)
     words = ("-e", engine, "-a", "chang_roberts", "-n", "3", "-f", "none", "-t", "2", "--latency", "ping.txt")
