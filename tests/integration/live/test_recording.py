@@ -10,7 +10,6 @@ from pathlib import Path
 from urllib.request import urlopen
 
 import psutil
-import pytest
 
 from bench.runs.storage.reader import read_rows
 from tests import ROOT
@@ -71,7 +70,7 @@ def test_a_closed_terminal_keeps_the_trial(tmp_path: Path) -> None:
     assert [(row.faults_fired, row.leader) for row in read_rows(tmp_path / "run")] == [(1, 2)]
 
 
-@pytest.mark.parametrize("stage", ["stops", "is stored"])
+@parametrize("stage", ["is stored"], nightly=["stops"])
 def test_an_interrupt_just_after_new_election_keeps_the_trial(tmp_path: Path, stage: str) -> None:
     recording = Recording(tmp_path / "run")
     recording.wish("real")

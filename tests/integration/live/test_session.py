@@ -123,6 +123,7 @@ def test_a_trial_that_has_ended_takes_no_fault() -> None:
         assert session.handle(ViewerRequest("crash", 0)) == "The trial has ended. Start a new election."
 
 
+@pytest.mark.nightly
 def test_the_second_leader_of_a_real_system_with_a_quorum_is_stale() -> None:
     need_system("etcd")
     session = LiveSession({"algorithms": ["etcd"], "nodes": "3"})
@@ -135,6 +136,7 @@ def test_the_second_leader_of_a_real_system_with_a_quorum_is_stale() -> None:
     assert session.view_model.show(now + 2).headline.text.endswith("2 leads. 1 is a stale leader.")
 
 
+@pytest.mark.nightly
 def test_the_page_knows_of_no_segment_and_nodes_have_clocks() -> None:
     for name in ("Acknowledging", "PunctualLease"):
         session = LiveSession({"algorithms": [f"tests.user_algorithms.timed:{name}"], "nodes": "3"})

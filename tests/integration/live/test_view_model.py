@@ -118,7 +118,7 @@ def name_outcome(watched: Watched) -> str | None:
     return next((name for name in TwoLeaders if name in names), None)
 
 
-@parametrize("seeds", [range(80)], nightly=[range(80, 3000)], ids=str)
+@parametrize("seeds", [range(50)], nightly=[range(50, 3000)], ids=str)
 def test_the_view_agrees_with_the_row(seeds: range, tmp_path: Path) -> None:
     rows = []
     names = []
