@@ -8,8 +8,8 @@ Before you move a slow test to a higher tier, make it cheap. `pytest --test-time
 
 - Share a run in a fixture. Tests of layout and wording read `small_bench`, a seeded run like that of `make bench`.
 - Call the function instead of the command, or leave out the figures with the fixture `no_figures`.
-- Leave out the event logs with the fixture `no_events`. In `core/`, a run starts no worker without `with_workers`.
-- Let gates of the same source simulate each trial once, with the fixture `shared_trials` of `core/regress/`.
+- Leave out the event logs with the fixture `no_events`. Start no worker, with `no_workers`; `core/` has it throughout.
+- Let gates of the same source simulate each trial once, with the fixture `shared_trials`.
 - Pass `--timelines 0` to `verify`, unless the test is about timelines.
 
 On the virtual clock, `LauncherClient(..., fixed_cost_ns=50)` makes real processes repeat exactly, so such a test does

@@ -10,17 +10,17 @@ from bench.engines.simulate import engine
 from bench.engines.simulate.engine import should_run_inline
 from bench.trial import handlers_apart
 from bench.trial.loader.origin import origins
+from tests.helpers.quick_runs import start_no_workers
 
 
 @pytest.fixture(scope="package", autouse=True)
 def no_workers() -> Iterator[None]:
     """Start no worker for a simulation or for a user's handlers: that took longer than most runs.
 
-    Commands in a process of their own, and the tests of `tests/integration`, have their workers.
+    Commands in a process of their own, and most tests of `tests/integration`, have their workers.
     """
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(engine, "should_run_inline", lambda _: True)
-        patch.setattr(handlers_apart, "origins", {})
+        start_no_workers(patch)
         yield
 
 

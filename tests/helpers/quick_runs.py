@@ -1,10 +1,14 @@
-"""A fixture for integration tests that read the rows of simulated runs."""
+"""Spare a test the workers, if it only reads the rows of simulated runs."""
 
 import pytest
 
 
+def start_no_workers(patch: pytest.MonkeyPatch) -> None:
+    """Simulate in this process, also a user's handlers: to start the workers takes longer than a small run."""
+    patch.setattr("bench.engines.simulate.engine.should_run_inline", lambda _: True)
+    patch.setattr("bench.trial.handlers_apart.origins", {})
+
+
 @pytest.fixture
 def no_workers(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Simulate a user's algorithm in this process: to start the workers takes longer than a small run."""
-    monkeypatch.setattr("bench.engines.simulate.engine.should_run_inline", lambda _: True)
-    monkeypatch.setattr("bench.trial.handlers_apart.origins", {})
+    start_no_workers(monkeypatch)
