@@ -153,4 +153,4 @@ def test_a_resumed_run_has_no_note_on_the_default_profile(tmp_path):
 
 def test_its_page_offers_no_command_that_now_measures_something_else():
     assert " replay " in format_repeat(api.read(RELEASE))
-    assert format_repeat(api.read(RELEASE.with_name("schema-11"))).startswith("election-bench run")
+    assert format_repeat(api.read(RELEASE.with_name("schema-12"))).startswith("election-bench run")

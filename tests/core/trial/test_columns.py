@@ -97,7 +97,7 @@ def a_leader_crashes() -> tuple[Columns, Columns]:
         max_hop=7 * MS,
     )
     return asdict(row), {
-        "schema": 12,
+        "schema": 13,
         "link_delay": "20ms",
         "run": "written",
         "trial": 7,

@@ -16,7 +16,7 @@ def test_pandas_redraws_the_sweep_of_the_readme(tmp_path):
     text = (ROOT / "README.md").read_text().partition("## Run your own sweep")[2]
     (command,) = re.findall(r"^election-bench (run .*)", text, re.MULTILINE)
     (program,) = re.findall(r"```python\n(.*?)```", text, re.DOTALL)
-    small = re.sub(r"-n \S+(.*)-t \d+", r"-n 3,5\1-t 1 -e simulate --no-report", command)
+    small = re.sub(r"-n \S+(.*)-t \d+", r"-n 3,5\1-t 1 -e simulate", command)
     bench(*small.split(), cwd=tmp_path)
     subprocess.run([sys.executable, "-c", program], cwd=tmp_path, check=True)
     assert (tmp_path / "crash.png").stat().st_size
