@@ -11,6 +11,7 @@ import signal
 import sys
 import tempfile
 import threading
+import weakref
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from functools import wraps
@@ -185,6 +186,15 @@ def register_exit(
     return real(function, *rest, **named) if guard.is_library_loading() else function
 
 
+def init_finalizer(
+    guard: IoGuard, real: Function, finalizer: Any, /, *rest: Any, **named: Any
+) -> None:
+    """Disarm a program's `weakref.finalize`, whose callback may be a bare `os.remove`."""
+    real(finalizer, *rest, **named)
+    if not guard.is_library_loading():
+        finalizer.detach()
+
+
 def set_signal_handler(guard: IoGuard, real: Function, number: int, handler: object) -> Any:
     return real(number, handler) if guard.is_library_loading() else signal.SIG_DFL
 
@@ -198,8 +208,9 @@ STAND_INS: Attributes = {
     **stand_in(logging.FileHandler, __init__=init_file_handler),
     **stand_in(threading.Thread, start=start_thread),
 }
-# A node ignores these handlers even for a library, of which it may have an instance of its own
+# Nodes have their own rules for these, in `aio/machine.py` and `aio/teardown.py`
 AT_FIRST_IMPORT: Attributes = {
     **stand_in(atexit, register=register_exit),
     **stand_in(signal, signal=set_signal_handler),
+    **stand_in(weakref.finalize, __init__=init_finalizer),
 }

@@ -216,7 +216,7 @@ def test_a_library_may_fill_its_cache_while_it_is_imported_but_not_touch_the_use
 
 def test_finalizers_and_exit_handlers_delete_nothing(tmp_path, service):
     tail = """
-    import atexit, shutil, tempfile
+    import atexit, finalizing, shutil, tempfile, weakref
 
     class Lock:
         def __del__(self, remove=os.remove):
@@ -224,14 +224,20 @@ def test_finalizers_and_exit_handlers_delete_nothing(tmp_path, service):
 
     lock = Lock()
     atexit.register(shutil.rmtree, "spool")
+    weakref.finalize(lock, os.remove, "store")
     scratch = tempfile.mkdtemp(), tempfile.NamedTemporaryFile()
     """
     (tmp_path / "changer.py").write_text(CHANGER.replace("exec(", "pass  # ") + dedent(tail))
+    # The first finalizer of a process makes Python call all of them at exit
+    site = tmp_path / "site-packages"
+    site.mkdir()
+    (site / "finalizing.py").write_text("import weakref\nweakref.finalize(weakref, int)")
     temporary = tmp_path / "temporary"
     temporary.mkdir()
     command = [BIN / "election-bench", "run", "-a", "../changer.py", "-n", "2", "-t", "1", "-f", "none"]
     command += ["-e", "simulate", "--no-report", "-o", "../run"]
-    done = subprocess.run(command, env=os.environ | {"TMPDIR": str(temporary)}, capture_output=True, check=True)
+    environment = os.environ | {"TMPDIR": str(temporary), "PYTHONPATH": str(site)}
+    done = subprocess.run(command, env=environment, capture_output=True, check=True)
     assert b"Traceback" not in done.stderr
     assert list(temporary.iterdir()) == []
 
